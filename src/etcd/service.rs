@@ -492,7 +492,7 @@ impl Service {
 
     /// Writes a command if the prefixes of its caller allow it. It names its author, and its user if users are needed.
     async fn commit(&self, call: Call<'_>, encode: impl Fn() -> Bytes) -> Result<Written, Failure> {
-        if !self.turn.has_leader() {
+        if !self.turn.is_current() {
             Box::pin(self.catch_up(call.deadline)).await?;
         }
         for _ in 0..NAMING_TRIES_MAX {
@@ -529,7 +529,7 @@ impl Service {
     }
 
     /// Waits until this node knows the present rights of clients. It forwards writes with its own certificate, and may
-    /// reach a leader that cannot reach it. So it would otherwise go on writing for a revoked client.
+    /// reach a leader whose entries it lacks. So it would otherwise go on writing for a revoked client.
     async fn catch_up(&self, deadline: Instant) -> Result<(), Failure> {
         let mut failed = CountsAsFailed(Some(&self.meter));
         let position = |consistency, at_least| self.turn.position(consistency, at_least);

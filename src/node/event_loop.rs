@@ -420,6 +420,7 @@ impl EventLoop {
                     self.story.note_got(now, self.replica.core(), &message.envelope, is_cut);
                 }
                 if !is_cut {
+                    self.note_announced_commit(&message.envelope, now);
                     self.replica.step(now, wall, Input::Peer(message));
                 }
             }

@@ -58,6 +58,7 @@ mod scheduling;
 mod self_checks;
 mod services;
 mod shutdown;
+mod staleness;
 mod start;
 mod state_queries;
 #[cfg(test)]

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use raftctl_kv::api::{Answer, Consistency, NodeStatus, Query, Refused, Request, RequestBody};
 use raftctl_kv::state_machine::{Change, Entry, EtcdRevisions, History, KeyRevisions, StateMachine, Users};
-use raftctl_raft::{Config, Index, NodeId, Term, Time};
+use raftctl_raft::{Config, Envelope, Index, Message, NodeId, Term, Time};
 use raftctl_replica::{Input, SharedRead};
 use raftctl_system::threads::Threads;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -21,6 +21,7 @@ use crate::clock::wall_ms;
 use crate::event_loop::EventLoop;
 use crate::http::{Page, PageRequest, Reply};
 use crate::report::OWN;
+use crate::staleness::Staleness;
 
 /// Maximum number of queries that wait for the event loop, and also of those that wait for the leader's confirmation.
 pub const STATE_QUERIES_MAX: usize = 4_096;
@@ -44,7 +45,7 @@ pub struct StateHandle {
     state_queries: mpsc::Sender<StateQuery>,
     page_requests: mpsc::Sender<PageRequest>,
     is_stopping: watch::Receiver<bool>,
-    has_leader: Arc<AtomicBool>,
+    is_current: Arc<AtomicBool>,
 }
 
 /// Result of a query.
@@ -242,9 +243,9 @@ impl StateHandle {
         super::http::request_page(page, &self.page_requests).await
     }
 
-    /// Whether the node leads, or has recently heard from a leader.
-    pub fn has_leader(&self) -> bool {
-        self.has_leader.load(Ordering::Relaxed)
+    /// Whether the node leads, or its state is at most an election timeout old.
+    pub fn is_current(&self) -> bool {
+        self.is_current.load(Ordering::Relaxed)
     }
 
     /// Completes when the node begins to stop. The node then hands leadership over, and still answers for a moment.
@@ -289,8 +290,9 @@ pub struct PendingQueries {
     waiting_count: usize,
     last_read: u64,
     leaderless_since: Option<Time>,
+    staleness: Staleness,
     is_stopping: watch::Sender<bool>,
-    has_leader: Arc<AtomicBool>,
+    is_current: Arc<AtomicBool>,
 }
 
 impl PendingQueries {
@@ -299,17 +301,18 @@ impl PendingQueries {
         let (state_queries, arriving) = mpsc::channel(STATE_QUERIES_MAX);
         let (sender, is_stopping) = watch::channel(false);
         let waiting = BTreeMap::new();
-        let has_leader = Arc::default();
+        let is_current = Arc::default();
         let own = PendingQueries {
             arriving,
             waiting,
             waiting_count: 0,
             last_read: 0,
             leaderless_since: None,
+            staleness: Staleness::default(),
             is_stopping: sender,
-            has_leader: Arc::clone(&has_leader),
+            is_current: Arc::clone(&is_current),
         };
-        (StateHandle { state_queries, page_requests, is_stopping, has_leader }, own)
+        (StateHandle { state_queries, page_requests, is_stopping, is_current }, own)
     }
 
     /// Reports to other threads that this node is about to stop.
@@ -323,6 +326,14 @@ impl PendingQueries {
 }
 
 impl EventLoop {
+    pub(crate) fn note_announced_commit(&mut self, envelope: &Envelope, now: Time) {
+        if let Message::Heartbeat(heartbeat) = &envelope.message
+            && envelope.term >= self.replica.core().term()
+        {
+            self.services.state_queries.staleness.note_heartbeat(heartbeat.commit, now);
+        }
+    }
+
     /// Answers the queries that have arrived, or lets them wait for the leader's confirmation. All queries of one turn
     /// with the same demands share one read.
     pub(crate) fn take_state_queries(&mut self, first: Option<StateQuery>) {
@@ -331,8 +342,12 @@ impl EventLoop {
             Some(_) => None,
             None => self.services.state_queries.leaderless_since.or(Some(now)),
         };
-        let queries = &self.services.state_queries;
-        queries.has_leader.store(queries.leaderless_since.is_none(), Ordering::Relaxed);
+        let queries = &mut self.services.state_queries;
+        queries.staleness.note_applied(Index(self.replica.machine().applied()));
+        let is_current =
+            self.replica.core().is_leader() || queries.staleness.is_below(self.facts.election_timeout, now);
+        queries.is_current.store(is_current, Ordering::Relaxed);
+
         let mut next = first.or_else(|| self.services.state_queries.arriving.try_recv().ok());
         if next.is_none() {
             return;

@@ -536,6 +536,13 @@ fn a_node_that_is_cut_off_passes_on_no_writes() {
     assert_ne!(home.follow(&put).exit, 0);
     home.ok(&["cluster", "heal"]);
     wait_until("the node writes again", || home.follow(&put).exit == 0);
+
+    // A new leader sends it heartbeats, but no further entries until it answers.
+    home.ok(&["cluster", "isolate", follower, "--one-way"]);
+    let third = ["n1", "n2", "n3"].into_iter().find(|node| *node != leader && *node != follower).unwrap();
+    home.ok(&["leader", "transfer", "--to", third, "--timeout", "60s"]);
+    wait_until("the node stops writing although it hears the leader", || home.follow(&put).exit != 0);
+    assert_ne!(home.follow(&put).exit, 0);
 }
 
 #[test]
