@@ -189,13 +189,13 @@ pub fn access_advice(place: &Path, file: &Path) -> Advice {
 /// Commands that replace a lost node by a new one with the same name. They rename what is left of the old directory.
 pub fn replacement_advice(node: &LostNode) -> Advice {
     match replacing_command(node) {
-        Some(command) if node.loss.may_leave_data_intact() => (set_aside(&node.directory), command).into(),
+        Some(command) if node.loss.may_leave_data_intact() => (set_aside(&node.directory), "; ", command).into(),
         Some(command) => command.into(),
         None => replacement_by_hand(node),
     }
 }
 
-/// The beginning of a line that renames a directory. `mv` would move it into one that an earlier loss has left.
+/// The command that renames a directory. `mv` would move it into one that an earlier loss has left.
 fn set_aside(directory: &Path) -> String {
     let mut aside = directory.with_added_extension("lost");
     let mut number = 1;
@@ -203,14 +203,14 @@ fn set_aside(directory: &Path) -> String {
         number += 1;
         aside = directory.with_added_extension(format!("lost-{number}"));
     }
-    format!("mv {} {} && ", quoted_path(directory), quoted_path(&aside))
+    format!("mv {} {}", quoted_path(directory), quoted_path(&aside))
 }
 
 /// Advice for a node's directory that another copy has replaced.
 pub fn outdated_advice(node: &LocalNode) -> Advice {
     let LocalNode { name, directory } = node;
     let replace: Advice = match replacing_command(&LostNode::with_damaged_data(node)) {
-        Some(command) => (set_aside(directory), command).into(),
+        Some(command) => (set_aside(directory), "; ", command).into(),
         None => {
             let invite = raftctl("token create").with("--replace").with(name);
             ("move its data aside, and run `", invite, "`, then `", raftctl("join"), "` with its former options").into()
@@ -245,7 +245,7 @@ fn replacement_by_hand(node: &LostNode) -> Advice {
     let target = std::fs::canonicalize(directory).ok().filter(|_| directory.is_symlink());
     let rename = match loss {
         Loss::MissingDirectory => String::new(),
-        _ => target.iter().chain([directory]).map(|path| set_aside(path)).collect(),
+        _ => target.iter().chain([directory]).map(|path| set_aside(path) + " && ").collect(),
     };
     let place = target.map_or_else(String::new, |target| format!(" --data-dir {}", quoted_path(&target)));
     // A host name is not an address to listen on.

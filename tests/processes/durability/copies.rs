@@ -128,7 +128,7 @@ fn cluster_start_reports_that_an_outdated_copy_ended_and_why() {
 
     let status = home.json(&["status"]).to_string();
     for advice in [refused.stderr, status] {
-        assert!(advice.contains(&format!("{node}.lost-2 && raftctl cluster up -d")), "{advice}");
+        assert!(advice.contains(&format!("{node}.lost-2; raftctl cluster up -d")), "{advice}");
     }
 }
 
