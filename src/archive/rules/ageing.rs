@@ -15,7 +15,14 @@ fn confirmed_ms(snapshot_times: &[u64], policy: &Policy) -> Option<u64> {
     let mut running_ms: u64 = 0;
     for pair in snapshot_times.windows(2).rev() {
         // A longer interval may be a pause, or a jump of the clock.
-        running_ms = running_ms.saturating_add(pair[1].saturating_sub(pair[0]).min(policy.verify_every_ms));
+        let interval_ms = pair[1].abs_diff(pair[0]).min(policy.verify_every_ms);
+        // Jumps between the clocks of two leaders cancel each other.
+        running_ms = if pair[0] < pair[1] {
+            running_ms.saturating_add(interval_ms)
+        } else {
+            running_ms.saturating_sub(interval_ms)
+        };
+
         if running_ms >= policy.keep_ms {
             return Some(pair[0]);
         }

@@ -760,8 +760,7 @@ impl Archiver {
         head.spans = head.spans_from(self.catalog.snapshots().next().map_or(0, |oldest| oldest.last));
         // Damage is reported for a whole interval, so that somebody notices it.
         head.damage.take_if(|_| self.faults == 0 && now_ms.abs_diff(head.damage_ms) >= self.policy.verify_every_ms);
-        (head.checked_ms, head.verified_to, head.aged_ms) =
-            (Some(now_ms), verification.last, head.aged_ms.max(aged_ms));
+        (head.checked_ms, head.verified_to, head.aged_ms) = (Some(now_ms), verification.last, aged_ms);
         if head.damage.is_none() {
             head.verified_ms = Some(now_ms);
         }

@@ -548,6 +548,26 @@ fn a_clock_that_is_a_year_ahead_expires_few_snapshots_in_one_verification() {
 }
 
 #[test]
+fn the_correction_of_a_slow_clock_keeps_the_recent_states() {
+    let mut steady = Steady::after(50, 150_000);
+    steady.cluster.ahead_ms = -5_000_000;
+    steady.run(400).unwrap();
+    steady.cluster.ahead_ms = 0;
+    steady.run(5).unwrap();
+    assert!(restore(&steady.store, &steady.cluster, Wanted::Entry(steady.cluster.last() - 100)));
+}
+
+#[test]
+fn leaders_with_different_clocks_do_not_speed_up_the_expiry() {
+    let mut steady = Steady::after(50, 300_000);
+    for ahead_ms in [5_000_000, 0].repeat(30) {
+        steady.cluster.ahead_ms = ahead_ms;
+        steady.run(3).unwrap();
+    }
+    assert!(restore(&steady.store, &steady.cluster, Wanted::Entry(2)));
+}
+
+#[test]
 fn a_full_store_gets_room_when_objects_expire() {
     let mut steady = Steady::after(100, 100_000);
     steady.store.capacity = Some(steady.store.objects.get_mut().len());
