@@ -1,7 +1,5 @@
 //! How old a follower's state may be. Hearing the leader is not enough, because heartbeats can arrive without entries.
 
-use core::time::Duration;
-
 use raftctl_raft::{Index, Time};
 
 #[derive(Default)]
@@ -23,8 +21,8 @@ impl Staleness {
         }
     }
 
-    pub(crate) fn is_below(&self, limit: Duration, now: Time) -> bool {
-        self.current_at.is_some_and(|at| now.since(at) < limit)
+    pub(crate) fn current_at(&self) -> Option<Time> {
+        self.current_at
     }
 }
 
@@ -40,7 +38,8 @@ mod tests {
                 let now = Time::from_millis(commit * 100);
                 staleness.note_heartbeat(Index(commit), now);
                 staleness.note_applied(Index(commit - lag));
-                assert!(commit == 10 || staleness.is_below(Duration::from_millis(500), now) == is_current, "{lag}");
+                let is_recent = staleness.current_at().is_some_and(|at| now.since(at).as_millis() < 500);
+                assert!(commit == 10 || is_recent == is_current, "{lag}");
             }
         }
     }

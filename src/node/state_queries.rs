@@ -8,12 +8,13 @@
 use core::time::Duration;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use raftctl_kv::api::{Answer, Consistency, NodeStatus, Query, Refused, Request, RequestBody};
 use raftctl_kv::state_machine::{Change, Entry, EtcdRevisions, History, KeyRevisions, StateMachine, Users};
 use raftctl_raft::{Config, Envelope, Index, Message, NodeId, Term, Time};
 use raftctl_replica::{Input, SharedRead};
+use raftctl_system::clock::since_boot;
 use raftctl_system::threads::Threads;
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -45,7 +46,8 @@ pub struct StateHandle {
     state_queries: mpsc::Sender<StateQuery>,
     page_requests: mpsc::Sender<PageRequest>,
     is_stopping: watch::Receiver<bool>,
-    is_current: Arc<AtomicBool>,
+    /// Counted from the boot. Unlike a flag, it also expires while the event loop stalls.
+    current_until_ms: Arc<AtomicU64>,
 }
 
 /// Result of a query.
@@ -245,7 +247,7 @@ impl StateHandle {
 
     /// Whether the node leads, or its state is at most an election timeout old.
     pub fn is_current(&self) -> bool {
-        self.is_current.load(Ordering::Relaxed)
+        since_boot() < Duration::from_millis(self.current_until_ms.load(Ordering::Relaxed))
     }
 
     /// Completes when the node begins to stop. The node then hands leadership over, and still answers for a moment.
@@ -292,7 +294,7 @@ pub struct PendingQueries {
     leaderless_since: Option<Time>,
     staleness: Staleness,
     is_stopping: watch::Sender<bool>,
-    is_current: Arc<AtomicBool>,
+    current_until_ms: Arc<AtomicU64>,
 }
 
 impl PendingQueries {
@@ -301,7 +303,7 @@ impl PendingQueries {
         let (state_queries, arriving) = mpsc::channel(STATE_QUERIES_MAX);
         let (sender, is_stopping) = watch::channel(false);
         let waiting = BTreeMap::new();
-        let is_current = Arc::default();
+        let current_until_ms = Arc::default();
         let own = PendingQueries {
             arriving,
             waiting,
@@ -310,9 +312,9 @@ impl PendingQueries {
             leaderless_since: None,
             staleness: Staleness::default(),
             is_stopping: sender,
-            is_current: Arc::clone(&is_current),
+            current_until_ms: Arc::clone(&current_until_ms),
         };
-        (StateHandle { state_queries, page_requests, is_stopping, is_current }, own)
+        (StateHandle { state_queries, page_requests, is_stopping, current_until_ms }, own)
     }
 
     /// Reports to other threads that this node is about to stop.
@@ -344,9 +346,9 @@ impl EventLoop {
         };
         let queries = &mut self.services.state_queries;
         queries.staleness.note_applied(Index(self.replica.machine().applied()));
-        let is_current =
-            self.replica.core().is_leader() || queries.staleness.is_below(self.facts.election_timeout, now);
-        queries.is_current.store(is_current, Ordering::Relaxed);
+        let current_at = if self.replica.core().is_leader() { Some(now) } else { queries.staleness.current_at() };
+        let until = current_at.map_or(Duration::ZERO, |at| self.clock.since_boot_at(at) + self.facts.election_timeout);
+        queries.current_until_ms.store(until.as_millis() as u64, Ordering::Relaxed);
 
         let mut next = first.or_else(|| self.services.state_queries.arriving.try_recv().ok());
         if next.is_none() {
