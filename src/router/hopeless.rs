@@ -6,6 +6,7 @@ use raftctl_kv::api::{DialError, NodeStatus};
 use raftctl_raft::{NodeId, Time};
 
 use crate::pending::Pending;
+use crate::search::SEARCH_EVERY;
 use crate::{Aim, Cause, ClientError, Environment, Router};
 
 /// Time to connect to a voter that has gone on alone, after which the requests that need it fail.
@@ -31,7 +32,7 @@ impl<E: Environment> Router<E> {
     }
 
     /// Fails the waiting requests for `node` once it refuses this client, and those for any node once all members do.
-    pub(crate) fn fail_hopeless(&mut self, node: NodeId) {
+    pub(crate) fn fail_hopeless(&mut self, node: NodeId, now: Time) {
         let Some(error) = self.members.get(node).and_then(|member| member.last_error.clone()) else { return };
         let everywhere =
             self.members.iter().all(|(_, member)| member.last_error.as_deref().is_some_and(DialError::is_denied));
@@ -41,7 +42,10 @@ impl<E: Environment> Router<E> {
             let Some(pending) = self.slab.find(id) else { continue };
             let cause = Cause::Unreachable { node: name.clone(), source: error.clone() };
             pending.last_cause = Some(cause.clone());
-            if denied && (everywhere || pending.aim == Aim::Node(node)) {
+            // The search may show that the other node is a new member.
+            let awaits_search =
+                matches!(*error, DialError::WrongNode { .. }) && now.since(pending.submitted) < SEARCH_EVERY;
+            if denied && (everywhere && !awaits_search || pending.aim == Aim::Node(node)) {
                 self.finish(id, Err(ClientError::Denied(cause)));
             }
         }

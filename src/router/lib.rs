@@ -153,6 +153,8 @@ pub struct Router<E: Environment> {
 
     /// Index of the newest configuration that a member has reported.
     config_index: Index,
+    /// The highest id in that configuration.
+    newest_member: Option<NodeId>,
     leader: Option<NodeId>,
     /// Highest term in which a member has reported a leader.
     leader_term: Term,
@@ -182,6 +184,7 @@ impl<E: Environment> Router<E> {
             members_interval: MEMBERS_REQUEST_EVERY,
             has_lost_link: false,
             config_index: Index(0),
+            newest_member: None,
             leader: None,
             leader_term: Term(0),
             session: None,
@@ -233,6 +236,7 @@ impl<E: Environment> Router<E> {
         {
             self.members.learn(&Endpoint { id: *id, name: name.clone(), address: address.clone() }, now);
         }
+        self.newest_member = status.members.iter().map(|member| member.id).max();
         self.has_lost_link = false;
         self.members.forget_former(status);
         self.leader = self.leader.filter(|leader| self.members.get(*leader).is_some());
@@ -330,7 +334,7 @@ impl<E: Environment> Router<E> {
                 let timeout = member.dial_time;
                 self.search_if_all_are_gone(timeout, now);
                 self.forget_leader(node);
-                self.fail_hopeless(node);
+                self.fail_hopeless(node, now);
             }
             LinkChange::Lost(because) => {
                 self.has_lost_link = self.pinned.is_none();
@@ -810,6 +814,8 @@ mod tests {
         now: Time,
         /// Members to which the client cannot connect.
         unreachable: Vec<u64>,
+        /// Whether other nodes answer in their place.
+        are_replaced: bool,
         /// Requests of callers that were sent, and the member that got each.
         sent: Vec<(u64, WireRequest)>,
         /// The client's own status requests that are not answered yet: the member and the request id.
@@ -825,7 +831,7 @@ mod tests {
             let endpoints = (1..=3).map(endpoint).collect();
             let router = Router::new(Scripted::default(), endpoints, pinned.map(NodeId), now);
             let (sent, status_requests) = (Vec::new(), Vec::new());
-            World { router, now, unreachable: Vec::new(), sent, status_requests, next_token: 0 }
+            World { router, now, unreachable: Vec::new(), are_replaced: false, sent, status_requests, next_token: 0 }
         }
 
         /// A world in which n1 leads in term 2, and the client knows it.
@@ -905,9 +911,12 @@ mod tests {
             let fresh: Vec<(u64, u64)> = opened.map(|(node, generation)| (node.0, generation)).collect();
             for (node, generation) in &fresh {
                 let address = format!("127.0.0.1:710{node}").parse().unwrap();
-                let change = match self.unreachable.contains(node) {
-                    true => LinkChange::DialFailed(Arc::new(DialError::Unreachable { address })),
-                    false => LinkChange::Up,
+                let change = if !self.unreachable.contains(node) {
+                    LinkChange::Up
+                } else if self.are_replaced {
+                    LinkChange::DialFailed(Arc::new(DialError::WrongNode { address, because: String::new() }))
+                } else {
+                    LinkChange::DialFailed(Arc::new(DialError::Unreachable { address }))
                 };
                 self.notify(*node, *generation, change);
             }
@@ -1094,6 +1103,16 @@ mod tests {
             world.pass(2_900);
             assert_eq!(world.router.environment.searches, searches);
         }
+    }
+
+    #[test]
+    fn a_request_waits_for_one_search_if_other_nodes_have_the_addresses_of_all_members() {
+        let mut world = World { unreachable: vec![1, 2, 3], are_replaced: true, ..World::new(None) };
+        world.write();
+        world.pass(900);
+        assert!(world.done().is_empty());
+        world.pass(400);
+        assert_eq!(world.done().len(), 1);
     }
 
     #[test]

@@ -7,7 +7,7 @@ use raftctl_raft::{NodeId, Time};
 
 use crate::{Endpoint, Environment, Router};
 
-const SEARCH_EVERY: Duration = Duration::from_secs(1);
+pub(crate) const SEARCH_EVERY: Duration = Duration::from_secs(1);
 
 impl<E: Environment> Router<E> {
     pub(crate) fn search_if_all_are_gone(&mut self, timeout: Duration, now: Time) {
@@ -24,7 +24,7 @@ impl<E: Environment> Router<E> {
 
     pub(crate) fn on_found(&mut self, id: NodeId, address: String, now: Time) {
         // Ids only grow, so an unknown node with a lower one has left the cluster.
-        if self.members.iter().all(|(known, _)| known < id) {
+        if Some(id) > self.newest_member && self.members.get(id).is_none() {
             self.members.learn(&Endpoint { id, name: id.numbered(), address }, now);
         }
     }

@@ -24,6 +24,7 @@ impl<E: Environment> Router<E> {
         self.pinned = pinned;
         self.has_lost_link = pinned.is_none();
         self.config_index = Index(0);
+        self.newest_member = None;
         self.leader = None;
         self.leader_term = Term(0);
     }

@@ -218,6 +218,8 @@ fn a_client_returns_to_its_endpoints_when_all_members_that_it_knows_are_gone() {
 
     pipe.signal(Signal::STOP);
     let mut shell = home.reader();
+    // On an open connection, n1 would name the other members before it leaves.
+    shell.ok("raftctl cluster kill n1 && raftctl cluster start n1");
     shell.ok(&format!("raftctl token create --replace n1 | raftctl join - --prepare --name n2 --listen {later}"));
     shell.ok("raftctl cluster start n2");
     wait_until("n1 has left", || !raftctl::storage::layout::is_locked(&directory(&home, "n1")).unwrap());
