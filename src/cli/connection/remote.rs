@@ -636,7 +636,7 @@ async fn identify_all(context: &Context, target: &Target, identity: &Identity) -
         Some(error) => Err(Failure::new(Code::NoEffect, "no endpoint is reachable").because(&error).fix((
             "check these addresses: ",
             target.endpoints.iter().map(|one| one.address.as_str()).collect::<Vec<_>>().join(" "),
-            format!(", and {OPEN_THE_PORT}"),
+            format!(", and {OPEN_THE_PORT}\non the machine of a node, `status` shows whether it runs"),
         ))),
         None => Err(Failure::new(Code::NoEffect, "no endpoint is reachable")
             .cause("this machine knows no address of a member")
