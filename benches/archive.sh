@@ -3,7 +3,8 @@
 #
 #   RAFTCTL=PATH benches/archive.sh [KEYS [SECONDS [ROUNDS [IDLE_SECONDS]]]]      about three minutes; Linux only
 #
-# An idle cluster runs beside it, against a stand-in for S3 that counts requests.
+# An idle cluster runs beside it, against a stand-in for S3 that counts requests. For its first ten minutes, it makes
+# more of them, so a short run overstates the requests of a day.
 set -euo pipefail
 # shellcheck source=benches/setup.sh
 source "$(dirname "$0")/setup.sh"
