@@ -73,14 +73,16 @@ class LocalBed(Bed):
     def upgrade(self, raftctl: Path, random: Random) -> None:
         self.terminal.install(raftctl)
         self.operator.insist(f"raftctl cluster restart {random.choice(self.nodes).name}")
+        self.operator.repairs.insert(0, self.finish_upgrade)
 
-        def finish() -> None:
-            self.operator.settle()
-            self.operator.insist("raftctl cluster restart --rolling")
-
-        self.operator.repairs.insert(0, finish)
+    def finish_upgrade(self) -> None:
+        self.operator.settle()
+        self.operator.insist("raftctl cluster restart --rolling")
 
     def lose(self, survivors: list[Node], random: Random) -> None:
+        if self.finish_upgrade in self.operator.repairs:
+            # All nodes of the next cluster start with the new binary.
+            self.operator.repairs.remove(self.finish_upgrade)
         self.kill(self.nodes)
         self.disasters += 1
         self.former_nodes = self.nodes
