@@ -17,6 +17,7 @@ use std::sync::Arc;
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::{Answer, ClientId, Refused, Request, RequestBody, Response};
 use raftctl_kv::codec::client::{WireAnswer, WireResponse, command_bytes};
+use raftctl_kv::codec::peer::PeerMessage;
 use raftctl_observe::{Level, Log, describe, severity};
 use raftctl_raft::{Event, Fault, NodeId, Time};
 use raftctl_replica::{Input, Outputs, Replica};
@@ -412,18 +413,20 @@ impl EventLoop {
         }
     }
 
+    fn take_peer_message(&mut self, now: Time, wall: u64, message: PeerMessage) {
+        let is_cut = self.cuts.drops_from(message.envelope.from);
+        if self.story.is_detailed() {
+            self.story.note_got(now, self.replica.core(), &message.envelope, is_cut);
+        }
+        if !is_cut {
+            self.note_announced_commit(&message.envelope, now);
+            self.replica.step(now, wall, Input::Peer(message));
+        }
+    }
+
     fn take_event(&mut self, now: Time, wall: u64, event: TransportEvent) {
         match event {
-            TransportEvent::Peer(message) => {
-                let is_cut = self.cuts.drops_from(message.envelope.from);
-                if self.story.is_detailed() {
-                    self.story.note_got(now, self.replica.core(), &message.envelope, is_cut);
-                }
-                if !is_cut {
-                    self.note_announced_commit(&message.envelope, now);
-                    self.replica.step(now, wall, Input::Peer(message));
-                }
-            }
+            TransportEvent::Peer(message) => self.take_peer_message(now, wall, message),
             TransportEvent::ClientRequests { client, requests } => self.take_requests(now, wall, client, requests),
             TransportEvent::ClientClosed { client } => {
                 self.story.forget(client);
