@@ -148,6 +148,11 @@ impl Checker {
         if stored.is_none() {
             self.store(&schedule);
         }
+        // Known damage must be reported again at once.
+        let may_wait = !has_damage && !schedule.has_failed;
+        while may_wait && self.node.ask(|node| node.replica.checks_await_replay()).is_ok_and(|awaits| awaits) {
+            thread::sleep(LOOK_INTERVAL);
+        }
         let mut pause = Duration::ZERO;
         let mut retry_at = Instant::now();
         let mut change_times = Vec::new();

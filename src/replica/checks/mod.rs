@@ -47,11 +47,14 @@ pub struct CheckSetup {
     pub version: String,
     /// Time between two comparisons. It is the same for all members of one version.
     pub interval: Duration,
+    /// Number of unapplied entries from which on a node that starts replays them before its first pass.
+    pub long_replay: u64,
 }
 
 impl CheckSetup {
     pub fn new(record: CheckRecord, repairs: bool) -> CheckSetup {
-        CheckSetup { record, repairs, version: env!("CARGO_PKG_VERSION").to_owned(), interval: Duration::from_secs(5) }
+        let version = env!("CARGO_PKG_VERSION").to_owned();
+        CheckSetup { record, repairs, version, interval: Duration::from_secs(5), long_replay: 50_000 }
     }
 }
 
@@ -98,11 +101,25 @@ struct Schedule {
 /// The passes over the memory.
 #[derive(Debug, Default)]
 struct Passes {
-    /// When the last one ended. None if the next one is due at once.
-    last: Option<Time>,
+    next: NextPass,
     is_running: bool,
     is_in_doubt: bool,
     passed_ms: Option<u64>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+enum NextPass {
+    #[default]
+    AtOnce,
+    AfterPause {
+        since: Time,
+    },
+    /// Clients wait for the replay of the log up to `end`, and a pass would slow it down. The replay needs a quorum, so
+    /// the pass waits no longer than the usual pause.
+    AfterReplay {
+        since: Time,
+        end: Index,
+    },
 }
 
 #[derive(Debug, Default)]
@@ -127,8 +144,8 @@ struct DiskJobs {
 }
 
 impl Checks {
-    pub(crate) fn start(setup: CheckSetup, now: Time, state: &State) -> Checks {
-        let CheckSetup { record, repairs, version, interval } = setup;
+    pub(crate) fn start(setup: CheckSetup, now: Time, state: &State, core: &Core) -> Checks {
+        let CheckSetup { record, repairs, version, interval, long_replay } = setup;
         let schedule = Schedule { interval, next_comparison: now, ..Schedule::default() };
         let mut checks = Checks { repairs, schedule, ..Checks::default() };
         checks.own.version = version;
@@ -137,7 +154,16 @@ impl Checks {
         checks.disk.written = Some(record.clone());
         checks.record = record;
         checks.forget_state(state.machine());
+        let end = core.last().index;
+        // A node that was outvoted serves nobody before its first pass.
+        if checks.wrong.is_none() && end.0.saturating_sub(state.applied().0) >= long_replay {
+            checks.passes.next = NextPass::AfterReplay { since: now, end };
+        }
         checks
+    }
+
+    pub(crate) fn awaits_replay(&self) -> bool {
+        matches!(self.passes.next, NextPass::AfterReplay { .. })
     }
 
     /// Called after each entry. Log time is replicated, so all members make their checkpoints at the same entries.
@@ -151,7 +177,7 @@ impl Checks {
 
     /// The state may be the reason why a snapshot could not be written.
     pub(crate) fn note_failed_snapshot(&mut self) {
-        self.passes.last = None;
+        self.passes.next = NextPass::AtOnce;
         self.schedule.has_news = true;
     }
 
@@ -262,7 +288,7 @@ impl Checks {
         self.generation += 1;
         self.own.checkpoints.clear();
         self.own.verified_to = Index(0);
-        self.passes.last = None;
+        self.passes.next = NextPass::AtOnce;
         self.passes.is_running = false;
         self.disk.is_removing = false;
         self.peers.differing = None;
@@ -342,7 +368,13 @@ impl Checks {
         let size = u32::try_from(items.div_ceil(ITEMS_PER_PAUSE).max(1)).unwrap_or(u32::MAX);
         let pause =
             self.schedule.interval * PASS_INTERVALS * size / if self.passes.is_in_doubt { DOUBT_FACTOR } else { 1 };
-        if self.passes.is_running || self.passes.last.is_some_and(|last| turn.now.since(last) < pause) {
+        let is_due = match self.passes.next {
+            NextPass::AtOnce => true,
+            // A leader may have cut off the end of the log.
+            NextPass::AfterReplay { end, .. } if turn.state.applied() >= end.min(turn.core.last().index) => true,
+            NextPass::AfterReplay { since, .. } | NextPass::AfterPause { since } => turn.now.since(since) >= pause,
+        };
+        if self.passes.is_running || !is_due {
             return;
         }
         self.passes.is_running = true;
@@ -354,7 +386,7 @@ impl Checks {
     fn end_pass(&mut self, index: Index, result: Result<(), Damage>, turn: &mut Turn<'_>) {
         self.passes.is_running = false;
         self.passes.is_in_doubt = false;
-        self.passes.last = Some(turn.now);
+        self.passes.next = NextPass::AfterPause { since: turn.now };
         match result {
             Ok(()) => {
                 self.own.verified_to = index;

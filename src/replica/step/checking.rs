@@ -13,7 +13,13 @@ const WRONG_STATE: &str = "the state of this node has failed a check (E0761)";
 impl Replica {
     /// Called once, before the first turn. From then on, the caller calls `take_check_work` after each turn.
     pub fn start_checks(&mut self, now: Time, setup: CheckSetup) {
-        self.checks = Some(Box::new(Checks::start(setup, now, &self.state)));
+        self.checks = Some(Box::new(Checks::start(setup, now, &self.state, &self.core)));
+    }
+
+    /// Whether the node has started with a long log to replay, and has not yet checked its state. The caller's own
+    /// checks should wait as well.
+    pub fn checks_await_replay(&self) -> bool {
+        self.checks.as_ref().is_some_and(|checks| checks.awaits_replay())
     }
 
     /// None if there is no work, and `check_problems` has not changed.

@@ -259,6 +259,32 @@ fn the_last_voter_of_a_pair_serves_and_asks_for_no_replacement() {
 }
 
 #[test]
+fn the_first_pass_waits_for_a_long_replay_but_not_for_a_lost_quorum() {
+    let has_passed = |world: &World, at: usize| {
+        let has_passed = world.facts(at).memory_passed_ms.is_some();
+        assert_eq!(world.replica(at).unwrap().checks_await_replay(), !has_passed);
+        has_passed
+    };
+    let mut world = calm_world((3, false), |_| ());
+    assert_writes_go_on(&mut world);
+    let leader = world.cluster.leader().unwrap();
+    let follower = (leader + 1) % 3;
+    world.restart(follower);
+    world.pass(1);
+    assert!(has_passed(&world, follower), "its replay has ended");
+
+    world.cluster.kill(follower);
+    world.cluster.kill((leader + 2) % 3);
+    world.incr();
+    world.pass(1);
+    world.restart(leader);
+    world.pass(1);
+    assert!(!has_passed(&world, leader), "its last entry is not committed");
+    world.pass(2);
+    assert!(has_passed(&world, leader), "the usual pause is over");
+}
+
+#[test]
 fn the_bound_on_repairs_survives_restarts() {
     let mut world = calm_world((3, false), |_| ());
     for attempt in 1..=4 {

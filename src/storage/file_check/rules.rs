@@ -20,6 +20,9 @@ pub struct Schedule {
     pub due_ms: u64,
     pub cursor: Cursor,
     pub passed_ms: Option<u64>,
+    /// Whether the last check has found damage.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub has_failed: bool,
     /// Since when checks have kept the cursor, because only small files are damaged.
     cursor_kept_ms: Option<u64>,
     /// When the recent repairs began.
@@ -106,10 +109,12 @@ impl Schedule {
         self.cursor = Cursor::default();
         self.cursor_kept_ms = None;
         self.passed_ms = Some(now_ms);
+        self.has_failed = false;
     }
 
     /// Damage in a small file is no reason to read the large ones more often than daily.
     pub fn note_failed(&mut self, damaged: impl IntoIterator<Item = Part>, now_ms: u64) {
+        self.has_failed = true;
         let has_large = damaged.into_iter().any(|part| matches!(part, Part::Snapshot(_) | Part::Segment(_)));
         let kept_ms = *self.cursor_kept_ms.get_or_insert(now_ms);
         if has_large || kept_ms.abs_diff(now_ms) >= DAY_MS {
@@ -215,5 +220,15 @@ mod tests {
         let times = [NOW_MS, NOW_MS + DAY_MS - 1, NOW_MS + DAY_MS, NOW_MS + DAY_MS + 1];
         assert_eq!(times.map(|now_ms| reads_all(Part::Other, now_ms)), [false, false, true, false]);
         assert!(reads_all(Part::Segment(1), NOW_MS + DAY_MS + 2));
+    }
+
+    #[test]
+    fn a_failure_stays_on_record_until_a_check_passes() {
+        let mut schedule = Schedule::first(NOW_MS);
+        schedule.note_failed([Part::Segment(1)], NOW_MS);
+        let mut stored: Schedule = serde_json::from_slice(&serde_json::to_vec(&schedule).unwrap()).unwrap();
+        assert!(stored.has_failed);
+        stored.note_passed(NOW_MS);
+        assert!(!stored.has_failed);
     }
 }

@@ -159,6 +159,7 @@ impl World {
         self.nodes[at].threads = Threads { incarnation, ..Threads::default() };
         let mut setup = CheckSetup::new(self.record(at), !self.nodes[at].forbids_repairs);
         setup.interval = Duration::from_millis(400);
+        setup.long_replay = 1;
         setup.version.clone_from(&self.nodes[at].version);
         let machine = &mut self.cluster.machines[at];
         if let Some(process) = &mut machine.process {
