@@ -26,7 +26,7 @@ use raftctl_kv::api::{Answer, NodeFacts, NodeStatus, RequestBody};
 use raftctl_kv::codec::client::{WireAsk, released};
 use raftctl_kv::state_machine::SessionId;
 use raftctl_raft::{ClusterId, NodeId, Time};
-use raftctl_router::{LinkEvent, Router};
+use raftctl_router::Router;
 use raftctl_transport::{BindError, ClientConnection, DialError, Dialer, LocalNode};
 use tokio::sync::mpsc;
 use tokio::time::Sleep;
@@ -167,7 +167,7 @@ pub struct Client {
     router: Router<Connector>,
     dialer: Dialer,
     cluster: ClusterId,
-    events: mpsc::UnboundedReceiver<LinkEvent>,
+    events: mpsc::UnboundedReceiver<raftctl_router::Event>,
     /// Origin of the times that the router gets.
     started: Instant,
     /// Fires when the router has something to do, or earlier. A new timer for each request would cost more.
@@ -279,7 +279,7 @@ impl Client {
                 biased;
                 event = self.events.recv() => {
                     let event = event.expect("the router keeps a sender");
-                    self.router.on_event(event, self.now());
+                    self.router.take_event(event, self.now());
                 }
                 // After a pause of this process, answers are already in the sockets. They must be read first, or the
                 // router would suspect the leader.
@@ -290,7 +290,7 @@ impl Client {
 
     fn take_events(&mut self, now: Time) {
         while let Ok(event) = self.events.try_recv() {
-            self.router.on_event(event, now);
+            self.router.take_event(event, now);
         }
     }
 

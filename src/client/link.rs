@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use raftctl_kv::codec::client::{WireRequest, WireResponse};
 use raftctl_raft::ClusterId;
-use raftctl_router::{Environment, LinkChange, LinkEvent};
+use raftctl_router::{Environment, Event, LinkChange, LinkEvent};
 use raftctl_transport::{ClientConnection, LocalConnection, LocalNode};
 use rand::RngExt as _;
 use rand::rand_core::UnwrapErr;
@@ -23,7 +23,7 @@ const BATCHES_MAX: usize = 64;
 pub(crate) struct Connector {
     pub routes: Arc<Routes>,
     pub local: Option<LocalNode>,
-    pub events: mpsc::UnboundedSender<LinkEvent>,
+    pub events: mpsc::UnboundedSender<Event>,
 }
 
 impl Environment for Connector {
@@ -32,7 +32,7 @@ impl Environment for Connector {
     fn open(&mut self, endpoint: &Endpoint, generation: u64, timeout: Duration) -> Self::Link {
         let (outgoing, mut requests) = mpsc::unbounded_channel();
         let (node, events) = (endpoint.id, self.events.clone());
-        let report = move |change| events.send(LinkEvent { node, generation, change }).is_ok();
+        let report = move |change| events.send(Event::Link(LinkEvent { node, generation, change })).is_ok();
         match self.local.clone().filter(|local| local.id() == node) {
             Some(local) => {
                 tokio::spawn(carry_in_memory(local, requests, report));
@@ -92,7 +92,7 @@ impl Environment for Connector {
                 // Requests already report why the known members do not answer.
                 if let Ok(node) = routes.node_at(&address, timeout).await {
                     // Sending fails only if the client has stopped meanwhile.
-                    let _ = events.send(LinkEvent { node, generation: 0, change: LinkChange::Found(address) });
+                    let _ = events.send(Event::Found { node, address });
                 }
             });
         }

@@ -14,6 +14,7 @@ const OWNER_DIAL_MAX: Duration = Duration::from_secs(1);
 
 impl<E: Environment> Router<E> {
     pub(crate) fn expire(&mut self, now: Time) {
+        let is_denied = self.is_denied_everywhere();
         for id in self.slab.select(|pending| pending.deadline <= now) {
             let Some(pending) = self.slab.find(id) else { continue };
             let waited = now.since(pending.submitted);
@@ -22,6 +23,8 @@ impl<E: Environment> Router<E> {
             let silent = sent_to.map(|node| Cause::Silent { node: self.members.name(node), waited });
             let error = match (silent, last) {
                 (Some(cause), _) if is_uncertain => ClientError::Unknown(cause),
+                // The request has waited for a search.
+                (None, Some(cause @ Cause::Unreachable { .. })) if is_denied => ClientError::Denied(cause),
                 (Some(cause), _) | (None, Some(cause)) => ClientError::Unavailable(cause),
                 (None, None) if pending.deadline <= pending.submitted => ClientError::Unavailable(Cause::TooLate),
                 (None, None) => ClientError::Unavailable(Cause::NoLeader),
@@ -31,11 +34,14 @@ impl<E: Environment> Router<E> {
         self.deadline_check = self.slab.earliest_deadline();
     }
 
+    fn is_denied_everywhere(&self) -> bool {
+        self.members.iter().all(|(_, member)| member.last_error.as_deref().is_some_and(DialError::is_denied))
+    }
+
     /// Fails the waiting requests for `node` once it refuses this client, and those for any node once all members do.
     pub(crate) fn fail_hopeless(&mut self, node: NodeId, now: Time) {
         let Some(error) = self.members.get(node).and_then(|member| member.last_error.clone()) else { return };
-        let everywhere =
-            self.members.iter().all(|(_, member)| member.last_error.as_deref().is_some_and(DialError::is_denied));
+        let everywhere = self.is_denied_everywhere();
         let denied = error.is_denied();
         let name = self.members.name(node);
         for id in self.slab.select(|pending| pending.sent_to.is_none()) {

@@ -112,8 +112,20 @@ pub trait Environment {
     fn follow(&mut self, _cluster: ClusterId) {}
 
     /// Starts to look for any node at these addresses, and at those with which the client was started. Each node that
-    /// answers comes later as `LinkChange::Found`.
+    /// answers comes later as `Event::Found`.
     fn search(&mut self, _known: &[Endpoint], _timeout: Duration) {}
+}
+
+/// What the environment reports to the router.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum Event {
+    Link(LinkEvent),
+    /// A search has found the node at this address.
+    Found {
+        node: NodeId,
+        address: String,
+    },
 }
 
 /// A report of a link. `generation` is the number of the attempt to connect; the client ignores reports of older
@@ -135,8 +147,6 @@ pub enum LinkChange {
     Unused,
     /// This node of a successor has answered in place of the member.
     Replaced(ClusterId, Endpoint),
-    /// A search has found the node at this address. The event belongs to no link.
-    Found(String),
 }
 
 pub struct Router<E: Environment> {
@@ -301,11 +311,15 @@ impl<E: Environment> Router<E> {
         [self.deadline_check, poll, check, spare, self.idle_request_at()].into_iter().flatten().min()
     }
 
+    pub fn take_event(&mut self, event: Event, now: Time) {
+        match event {
+            Event::Link(event) => self.on_event(event, now),
+            Event::Found { node, address } => self.on_found(node, address, now),
+        }
+    }
+
     pub fn on_event(&mut self, event: LinkEvent, now: Time) {
         let LinkEvent { node, generation, change } = event;
-        if let LinkChange::Found(address) = change {
-            return self.on_found(node, address, now);
-        }
         let current = self.members.get(node).and_then(|member| member.link.as_ref());
         if current.is_none_or(|link| link.generation != generation) {
             return;
@@ -342,7 +356,6 @@ impl<E: Environment> Router<E> {
                 self.give_up_link(node, now, &Cause::ConnectionLost { node: name, because });
             }
             LinkChange::Replaced(cluster, endpoint) => self.follow_successor(cluster, endpoint, now),
-            LinkChange::Found(_) => unreachable!("it was handled above"),
             LinkChange::Unused => {
                 member.note_disconnected(now);
                 member.redial_at = None;
@@ -1113,13 +1126,16 @@ mod tests {
         assert!(world.done().is_empty());
         world.pass(400);
         assert_eq!(world.done().len(), 1);
+        world.submit(RequestBody::Snapshot { at_least: Index(0) }, Duration::from_millis(800));
+        world.pass(850);
+        assert!(matches!(world.done()[..], [(_, Err(ClientError::Denied(_)))]), "a short timeout hides no refusal");
     }
 
     #[test]
     fn a_waiting_write_goes_to_a_newer_member_that_a_search_has_found() {
         let mut world = World { unreachable: vec![1, 2, 3], ..World::new(None) };
         world.write();
-        world.notify(4, 0, LinkChange::Found("127.0.0.1:7104".to_owned()));
+        world.router.take_event(Event::Found { node: NodeId(4), address: "127.0.0.1:7104".to_owned() }, world.now);
         world.pass(10);
         world.report_leader(4, 2);
         assert_eq!(world.sent[0].0, 4);
