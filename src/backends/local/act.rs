@@ -39,9 +39,18 @@ impl LocalBackend<'_> {
 
     pub(super) fn start(&self, nodes: &[LocalNode]) -> Result<(), WorkError> {
         match self.workstation.start_in_foreground(nodes) {
-            Some(result) => Ok(result?),
-            None => Ok(start::start(&self.cluster.directory, nodes, &self.on_progress())?),
+            Some(result) => result?,
+            None => start::start(&self.cluster.directory, nodes, &self.on_progress())?,
         }
+        let units = raftctl_hosts::agent::NodeUnits::read();
+        for node in nodes {
+            if let Some(unit) = units.of(&node.directory)
+                && process::running(&node.directory).is_some()
+            {
+                self.notify(LocalEvent::OutsideService { node: &node.name, unit });
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn try_start(&self, starts: &[Start]) -> Result<(), WorkError> {

@@ -87,6 +87,11 @@ pub enum LocalEvent<'a> {
     Progress(Progress<'a>),
     /// A new cluster has these nodes.
     Created(&'a [LocalNode]),
+    /// A node that has a unit was started without systemd, which will therefore neither stop nor restart it.
+    OutsideService {
+        node: &'a str,
+        unit: &'a str,
+    },
     /// The plan continues without a node, which is either leaving or damaged.
     NotStarted {
         error: WorkError,

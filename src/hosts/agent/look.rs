@@ -371,9 +371,24 @@ pub(super) fn unlink(cluster: &str, directory: &Path) -> Result<(), Failure> {
     links.try_for_each(|link| fs::remove_file(&link).map_err(failed_at("remove", &link)))
 }
 
-/// The unit that runs the node in `directory`.
+/// The units of this machine that run nodes.
+#[non_exhaustive]
+pub struct NodeUnits(Vec<units::Unit>);
+
+impl NodeUnits {
+    pub fn read() -> NodeUnits {
+        NodeUnits(units::of_nodes())
+    }
+
+    /// The unit that runs the node in `directory`.
+    pub fn of(&self, directory: &Path) -> Option<&str> {
+        self.0.iter().find(|unit| is_same(&unit.data_dir, directory)).map(|unit| unit.name.as_str())
+    }
+}
+
+/// `NodeUnits::of` for a single node.
 pub fn unit_of_node(directory: &Path) -> Option<String> {
-    units::of_nodes().into_iter().find(|unit| is_same(&unit.data_dir, directory)).map(|unit| unit.name)
+    NodeUnits::read().of(directory).map(str::to_owned)
 }
 
 fn ca_made_s(directory: &Path) -> Option<i64> {

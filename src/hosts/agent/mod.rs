@@ -28,7 +28,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use self::checks::Listener;
-pub use self::look::unit_of_node;
+pub use self::look::{NodeUnits, unit_of_node};
 pub use self::owner::serve as serve_as_owner;
 use self::store::Store;
 use raftctl_diagnostic::Failure;

@@ -2,8 +2,6 @@
 
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::plan::action::Action;
-use raftctl_cluster::quoting::quoted;
-use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Exit, Failure};
 
 use super::nodes::NodesArgs;
@@ -61,7 +59,6 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         return Err(lost_failure(&cluster, &lost, others_have_quorum));
     }
     ProgressPrinter::new(context).already_running(&running);
-    started.iter().for_each(|node| warn_if_outside_service(context, node));
     wait_until_heard(context, &cluster, &started)?;
     let waited = wait::wait(context, &cluster, state);
     let outcomes = running.iter().map(|node| NodeOutcome::new(&node.name, "running"));
@@ -71,14 +68,4 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         true => waited.map(|()| Exit::Done),
         false => Err(lost_failure(&cluster, &lost, others_have_quorum)),
     }
-}
-
-/// systemd neither stops nor restarts a process that it has not started.
-fn warn_if_outside_service(context: &Context, node: &LocalNode) {
-    let Some(unit) = raftctl_hosts::agent::unit_of_node(&node.directory) else { return };
-    context.printer.alert(context.printer.worded((
-        format!("{} runs outside its service; to let systemd run it: ", node.name),
-        raftctl("cluster stop").with(&node.name),
-        format!(" && systemctl start {}", quoted(&unit)),
-    )));
 }

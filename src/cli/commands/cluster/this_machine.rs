@@ -19,6 +19,7 @@ use raftctl_cluster::plan::finding::{Question, Refusal};
 use raftctl_cluster::plan::observed::Leader;
 use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::{Goal, Observed};
+use raftctl_cluster::quoting::quoted;
 use raftctl_cluster::steps::{Risk, Step};
 use raftctl_cluster::work_error::WorkError;
 use raftctl_diagnostic::advice::raftctl;
@@ -242,6 +243,12 @@ impl<'a> ThisMachine<'a> {
                     self.context.printer.warning(format_args!("{}, which is being removed", failure.what));
                 }
             }
+            LocalEvent::OutsideService { node, unit } => self.context.printer.alert(self.context.printer.worded((
+                format!("{node} runs outside its service; to let systemd run it: "),
+                raftctl("cluster stop").with(node),
+                format!(" && systemctl start {} && ", quoted(unit)),
+                raftctl("status").with("--wait healthy"),
+            ))),
             LocalEvent::Killed(node) => self.killed.borrow_mut().push(node),
             LocalEvent::Restarted(starts) => {
                 self.restarted.borrow_mut().extend(starts.iter().map(|start| start.route.node.clone()))

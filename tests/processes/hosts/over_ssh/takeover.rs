@@ -50,6 +50,10 @@ fn a_takeover_is_announced_and_then_keeps_local_commands_out() {
         machines.ok(line);
         assert!(!machines.file(1, "/etc/raftctl").exists(), "{line} has nothing to do");
     }
+    let said = machines.ssh(1, "systemctl stop raftctl-prod-n1 && raftctl cluster start n1").stderr;
+    let (_, advice) = said.split_once("to let systemd run it: ").expect(&said);
+    machines.on(1, advice.lines().next().unwrap());
+    machines.on(1, "systemctl is-active raftctl-prod-n1");
     let aliases = "cd /etc/systemd/system; systemctl stop raftctl-prod-n1
         for name in a b y z; do ln -s raftctl-prod-n1.service $name.service; done";
     machines.on(1, aliases);
