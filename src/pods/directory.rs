@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::failures::unusable;
-use raftctl_cluster::joined::has_joined;
+use raftctl_cluster::joined::{self, has_joined};
 use raftctl_cluster::{atomic_file, place};
 use raftctl_diagnostic::Failure;
 use raftctl_inspect::stored_state;
@@ -44,10 +44,18 @@ pub fn record_deployment(directory: &Path, deployment: Option<&str>) -> Result<(
 /// container, and the next node may be in another cluster.
 pub(crate) fn forget_cluster(pod: &Pod) -> Result<(), Failure> {
     let group = &pod.group;
-    let place = pod
-        .cluster_directory()
-        .filter(|place| group.set.is_some() && place.exists() && !group.directory.starts_with(place));
-    place.map_or(Ok(()), |place| fs::remove_dir_all(&place).map_err(|error| unusable(&place, &error)))
+    let place = pod.cluster_directory().filter(|place| place.exists() && !group.directory.starts_with(place));
+    let Some(place) = place.filter(|_| group.is_in_container()) else { return Ok(()) };
+    let linked = joined::paths_in(&place.join("nodes")).map(|link| fs::read_link(link).ok());
+    // Outside Kubernetes, the state directory is on a volume, which may also have other nodes and the user's files.
+    let forgotten = if group.set.is_some() {
+        fs::remove_dir_all(&place)
+    } else if linked.eq([Some(group.directory.clone())]) {
+        joined::forget(&place)
+    } else {
+        Ok(())
+    };
+    forgotten.map_err(|error| unusable(&place, &error))
 }
 
 pub(crate) fn is_member(directory: &Path) -> bool {

@@ -79,6 +79,7 @@ fn containers_are_recovered_from_one_surviving_volume() {
     wait_until("n1 waits", || reader.run(&format!("sleep 1; {RAFTCTL} status")).0.concat().contains("no leader"));
     reader.follow("docs/emergencies/restore-a-backup.md", &["## Restore a file or a volume"]);
     wait_for_three_voters(&mut reader, RAFTCTL);
+    wait_until("the survivor has an admin", || reader.run("docker exec demo-n3-1 raftctl token create").1 == 0);
 }
 
 /// Builds the last stage of the Dockerfile. Nothing can be pulled, so its base image is made of this machine's files.
