@@ -172,7 +172,8 @@ pub enum AppendOutcome {
 /// Keeps followers from campaigning, and carries the commit index and read rounds (R40, R93).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Heartbeat {
-    /// An index that is committed. It may be lower than the leader's commit index (R40).
+    /// The leader's commit index, even beyond the follower's log, so that the follower knows how far it lags. The
+    /// follower commits only what matches the leader's log (R40).
     pub commit: Index,
     /// Newest read round of the leader in this term; zero when there was none (R94).
     pub read_seq: u64,
