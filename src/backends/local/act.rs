@@ -38,11 +38,11 @@ impl LocalBackend<'_> {
     }
 
     pub(super) fn start(&self, nodes: &[LocalNode]) -> Result<(), WorkError> {
+        let units = raftctl_hosts::agent::NodeUnits::read();
         match self.workstation.start_in_foreground(nodes) {
             Some(result) => result?,
             None => start::start(&self.cluster.directory, nodes, &self.on_progress())?,
         }
-        let units = raftctl_hosts::agent::NodeUnits::read();
         for node in nodes {
             if let Some(unit) = units.of(&node.directory)
                 && process::running(&node.directory).is_some()

@@ -151,7 +151,9 @@ fn nodes_that_die_come_back_and_those_that_were_stopped_do_not() {
     let mut plain = raftctl(home.0.path(), &["cluster", "up"]);
     let mut plain = plain.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("raftctl runs");
     wait_until("three nodes run", || pids(&home).len() == 3);
-    let refused = home.run(&["cluster", "up", "-d", "--restart-nodes"]);
+    let refused = wait_for("the first command has released its lock", || {
+        Some(home.run(&["cluster", "up", "-d", "--restart-nodes"])).filter(|ran| !ran.stderr.contains("E0215"))
+    });
     assert!(refused.exit == 5 && refused.stderr.contains("E0223"), "{refused:?}");
     end(&mut plain);
     let mut reviving = raftctl(home.0.path(), &["cluster", "up", "--restart-nodes"]);
