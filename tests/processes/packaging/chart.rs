@@ -229,7 +229,7 @@ fn a_release_of_an_earlier_chart_keeps_its_values_objects_ports_and_immutable_fi
     if !has_helm() {
         return;
     }
-    for version in ["0.3.0", "0.4.0"] {
+    for version in ["0.3.0", "0.4.0", "0.5.0"] {
         assert_can_be_upgraded(&format!("{RELEASED}/chart-{version}"));
     }
 }
