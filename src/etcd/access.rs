@@ -3,8 +3,8 @@
 
 use std::io;
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use hyper::Request;
 use raftctl_diagnostic::Code;
@@ -30,7 +30,15 @@ const NO_CERTIFICATE: &str = "it has no certificate, and `etcd_password_login` i
 /// Follows the node's certificate, the trusted authorities and the rules for clients.
 pub struct Access {
     rules: watch::Receiver<Arc<Rules>>,
+    /// The event loop sets these. `rules` follow a moment later.
+    newest_client_rules: watch::Receiver<Arc<ClientRules>>,
     principals: Arc<Principals>,
+}
+
+/// The certificate of a client, with the rules that have last admitted it and the rights that they gave it.
+pub struct Certified {
+    certificate: CertificateFacts,
+    judged: Mutex<(Arc<ClientRules>, Holder)>,
 }
 
 /// The rules for clients, until the node's certificate or the configuration changes them.
@@ -107,7 +115,7 @@ impl Access {
                 }
             }
         });
-        Ok(Access { rules, principals: Arc::clone(&setup.principals) })
+        Ok(Access { rules, newest_client_rules: setup.client_rules.clone(), principals: Arc::clone(&setup.principals) })
     }
 
     /// Logs why a client could not connect: clients show little of the reason, and retry for ever.
@@ -162,7 +170,10 @@ impl Access {
         let needs_password = admission == Some(Admission::Password);
         static NEXT_CONNECTION: AtomicU64 = AtomicU64::new(NO_CONNECTION + 1);
         let connection = NEXT_CONNECTION.fetch_add(1, Ordering::Relaxed);
-        let client = Client { connection, principal, needs_password, principals: Arc::clone(&self.principals) };
+        let judged = holder.map(|holder| Mutex::new((Arc::clone(&rules.clients), holder.clone())));
+        let certified = certificate.zip(judged).map(|(certificate, judged)| Certified { certificate, judged });
+        let client =
+            Client { connection, principal, needs_password, certified, principals: Arc::clone(&self.principals) };
         let login = Login::new(holder.map_or(Credential::Nobody, credential), Some(Arc::new(client)));
         Caller {
             right: admission.as_ref().map(Admission::right),
@@ -172,6 +183,20 @@ impl Access {
             chain,
             rules,
         }
+    }
+
+    /// False if the client has lost rights, so that `follow_rights` is about to end its connection.
+    pub fn still_admits(&self, login: &Login) -> bool {
+        let Some(certified) = login.client.as_ref().and_then(|client| client.certified.as_ref()) else { return true };
+        let newest = self.newest_client_rules.borrow();
+        let mut judged = certified.judged.lock().unwrap_or_else(PoisonError::into_inner);
+        if !Arc::ptr_eq(&judged.0, &newest) {
+            match newest.judge(&certified.certificate) {
+                Ok(holder) if has_only_gained_keys(&judged.1, &holder) => *judged = (Arc::clone(&newest), holder),
+                _ => return false,
+            }
+        }
+        true
     }
 
     /// Gives the client the keys that it gains. Completes when its rights change in any other way: its streams were

@@ -99,7 +99,7 @@ async fn answer(
     }
     let mut reserved = None;
     loop {
-        match service.call(Call { path, deadline, right: caller_right, login: &login }, message.clone()).await? {
+        match service.call(Call::new(path, caller_right, &login, deadline), message.clone()).await? {
             Answer::Whole { message, is_of_write } => {
                 if let Some(timer) = &mut timer {
                     timer.is_write = is_of_write;

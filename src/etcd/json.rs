@@ -100,7 +100,7 @@ async fn answer(
     let request = timeout_at(deadline, request).await.unwrap_or(Err(Failure::TIMED_OUT))?;
     let mut reserved = None;
     loop {
-        let call = Call { path: method, deadline, right: caller_right, login: &login };
+        let call = Call::new(method, caller_right, &login, deadline);
         let answer =
             timeout_at(deadline, service.call(call, request.clone())).await.unwrap_or(Err(Failure::TIMED_OUT))?;
         let Answer::Whole { message, is_of_write } = answer else {

@@ -88,7 +88,7 @@ impl Service {
     async fn write_renewals(&self, request: &StoreRequest) -> Result<(Index, ResponseHeader, StoreResponse), Failure> {
         let (own, deadline) = (Login::of_node(), Instant::now() + CALL_TIME_MAX);
         loop {
-            match self.request_at(Call::internal(&own, deadline), request).await {
+            match self.request_at(Call::detached(&own, deadline), request).await {
                 Err(failure) if failure == Failure::TOO_MANY && Instant::now() < deadline => sleep(RETRY_AFTER).await,
                 written => return written,
             }
@@ -130,6 +130,7 @@ impl Service {
             {
                 ids.push(LeaseId(id));
             }
+            self.await_rights(login, Instant::now() + CALL_TIME_MAX).await?;
             self.permit_renewals(login, &ids).await?;
             login.meter(|load| load.count_lease_requests(ids.len()));
             self.principals.gate.note_renewal();
@@ -149,11 +150,11 @@ impl Service {
     async fn permit_renewals(&self, login: &Login, ids: &[LeaseId]) -> Result<(), Failure> {
         // Asks the event loop, because `needs_users` may be outdated until a write is refused. The node writes renewals
         // in its own name, so they are not refused for lack of rights.
-        let now = self.turn.position(Consistency::Stale, Index(0)).await;
-        if !login.is_limited() && !now.map_or(self.needs_users(), |view| view.users.is_some()) {
+        let now = self.present_users(login).await;
+        if !login.is_limited() && !now.as_ref().map_or(self.needs_users(), |view| view.users.is_some()) {
             return Ok(());
         }
-        let state = self.state(true).await?.content;
+        let state = self.turn.state(Consistency::Stale, now?.at).await.map_err(super::reads::failure)?.content;
         ids.iter().try_for_each(|id| permit_lease(&state, login, Access::Write, *id))
     }
 
@@ -166,6 +167,7 @@ impl Service {
         if self.needs_users() {
             self.check_user(NeededUser::Any, call.login).await?;
         }
+        self.await_rights(call.login, call.deadline).await?;
         // Log time stands still while nothing is written. This writes an empty renewal, which advances it.
         let now = self.renew(Vec::new()).await?.at;
         call.login.count(0, 1, 0);

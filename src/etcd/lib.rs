@@ -23,6 +23,7 @@ mod browsers;
 mod calls;
 mod cork;
 mod deletions;
+mod forwarding;
 mod grpc;
 mod gzip;
 mod health;

@@ -28,7 +28,7 @@ use raftctl_transport::identity::{Identity, Signature, Subject};
 use ring::digest::{SHA256, digest};
 use tokio::time::timeout;
 
-use crate::access::Caller;
+use crate::access::{Caller, Certified};
 use crate::login_queue::Place;
 use crate::service::{CALL_TIME_MAX, Service};
 
@@ -71,6 +71,7 @@ pub struct Client {
     pub principal: Principal,
     /// Whether it has no certificate, so that only a user gives it any right.
     pub needs_password: bool,
+    pub certified: Option<Certified>,
     pub principals: Arc<Principals>,
 }
 

@@ -24,6 +24,7 @@ pub const OWN_WRITE_WAIT_MAX: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub struct Reads {
     written: AtomicU64,
+    users_changed: AtomicU64,
 }
 
 impl Reads {
@@ -35,6 +36,15 @@ impl Reads {
     /// The highest revision of a write that this node has acknowledged to a client.
     pub fn written(&self) -> Index {
         Index(self.written.load(Ordering::Relaxed))
+    }
+
+    /// As `note_written`, for a change of users.
+    pub fn note_users_changed(&self, at: Index) {
+        self.users_changed.fetch_max(at.0, Ordering::Relaxed);
+    }
+
+    pub fn users_changed(&self) -> Index {
+        Index(self.users_changed.load(Ordering::Relaxed))
     }
 
     /// Returns the result of `read`. A serializable read sees this node's own state. It first waits, at most for

@@ -40,7 +40,7 @@ impl Service {
         request: Result<LockRequest, Failure>,
     ) -> Result<LockResponse, Failure> {
         let LockRequest { name, lease } = request?;
-        let candidate = Candidate::new(name, self.lease_of(call.login, lease).await?);
+        let candidate = Candidate::new(name, self.begin_waiting(call, lease).await?);
         let key = candidate.key.clone();
         let (header, _) = self.win(call.login, candidate, Vec::new(), Failure::LOCK_LOST).await?;
         Ok(LockResponse { header: Some(header), key })
@@ -58,7 +58,7 @@ impl Service {
         request: Result<CampaignRequest, Failure>,
     ) -> Result<CampaignResponse, Failure> {
         let CampaignRequest { name, lease, value } = request?;
-        let candidate = Candidate::new(name, self.lease_of(call.login, lease).await?);
+        let candidate = Candidate::new(name, self.begin_waiting(call, lease).await?);
         let (header, created) = self.win(call.login, candidate.clone(), value, Failure::NOT_ELECTED).await?;
         Ok(CampaignResponse { header: Some(header), leader: Some(candidate.leader_key(created)) })
     }
@@ -129,13 +129,19 @@ impl Service {
         Ok((view.at, self.header(view.etcd_revision, view.term), holder(view.content.map(), name)))
     }
 
-    /// The caller's lease, or a new one for a caller without a lease.
-    async fn lease_of(&self, login: &Login, lease: i64) -> Result<LeaseId, Failure> {
+    /// The first step of a call that waits for other clients. Returns the caller's lease, or a new one if it has none.
+    async fn begin_waiting(&self, call: Call<'_>, lease: i64) -> Result<LeaseId, Failure> {
+        if self.check_leader().await.is_err() {
+            // If no leader comes soon, the call fails here, and there is no key to remove later.
+            self.position(false).await?;
+        }
+        let (login, deadline) = (call.login, Instant::now() + CALL_TIME_MAX);
+        self.await_rights(login, deadline).await?;
         if lease != 0 {
             return Ok(LeaseId(lease));
         }
         let id = random_lease_id();
-        self.grant(Call::internal(login, Instant::now() + CALL_TIME_MAX), id, OWN_LEASE).await?;
+        self.grant(Call::internal(login, deadline), id, OWN_LEASE).await?;
         Ok(id)
     }
 
@@ -193,7 +199,7 @@ impl Service {
     async fn withdraw(&self, caller: &Login, candidate: &Candidate, entered: &Entered) {
         let login = Login { client: caller.client.clone(), ..Login::of_node() };
         let deadline = Instant::now() + KEY_TIME_MAX;
-        while self.try_to_withdraw(Call::internal(&login, deadline), candidate, entered).await.is_err()
+        while self.try_to_withdraw(Call::detached(&login, deadline), candidate, entered).await.is_err()
             && Instant::now() < deadline
         {
             sleep(WITHDRAW_RETRY_AFTER).await;
@@ -212,11 +218,7 @@ impl Service {
 
     /// Puts the candidate's key, which may take longer than the caller waits.
     async fn enter(&self, login: &Login, candidate: &Candidate, value: &[u8]) -> Result<Entered, Failure> {
-        if self.check_leader().await.is_err() {
-            // If no leader comes soon, the call fails here, and there is no key to remove later.
-            self.position(false).await?;
-        }
-        let call = Call::internal(login, Instant::now() + KEY_TIME_MAX);
+        let call = Call::detached(login, Instant::now() + KEY_TIME_MAX);
         let (header, response) = self.request(call, &candidate.enter(value)).await?;
         Ok(Candidate::entered(response, header.revision.cast_unsigned()))
     }

@@ -44,7 +44,7 @@ use crate::reads::Reads;
 use crate::streams::Stream;
 use crate::users::permit_read;
 use crate::watches::Watches;
-use crate::writes::{CountsAsFailed, Writes, Written};
+use crate::writes::{Writes, Written};
 
 /// Maximum number of open calls, for all connections together.
 pub const CALLS_MAX: usize = 32 * 1024;
@@ -75,12 +75,23 @@ pub struct Call<'a> {
     /// Rights of the caller.
     pub right: Right,
     pub login: &'a Login,
+    /// Whether `await_rights` has passed for the request from which this call stems.
+    pub has_current_rights: bool,
 }
 
 impl<'a> Call<'a> {
+    pub fn new(path: &'a str, right: Right, login: &'a Login, deadline: Instant) -> Call<'a> {
+        Call { path, deadline, right, login, has_current_rights: false }
+    }
+
     /// A call that this node makes for a program, as a part of another one.
     pub fn internal(login: &'a Login, deadline: Instant) -> Call<'a> {
-        Call { path: "", deadline, right: Right::Write, login }
+        Call::new("", Right::Write, login, deadline)
+    }
+
+    /// As `internal`, for a task that outlives the client's connection. The request has passed `await_rights` before.
+    pub fn detached(login: &'a Login, deadline: Instant) -> Call<'a> {
+        Call { has_current_rights: true, ..Call::internal(login, deadline) }
     }
 }
 
@@ -492,8 +503,8 @@ impl Service {
 
     /// Writes a command if the prefixes of its caller allow it. It names its author, and its user if users are needed.
     async fn commit(&self, call: Call<'_>, encode: impl Fn() -> Bytes) -> Result<Written, Failure> {
-        if !self.turn.is_current() {
-            Box::pin(self.catch_up(call.deadline)).await?;
+        if !call.has_current_rights {
+            self.await_rights(call.login, call.deadline).await?;
         }
         for _ in 0..NAMING_TRIES_MAX {
             let mut command = BytesMut::from(encode());
@@ -526,22 +537,6 @@ impl Service {
             }
         }
         Err(Failure::NO_USER_NAME)
-    }
-
-    /// Waits until this node knows the present rights of clients. It forwards writes with its own certificate, and may
-    /// reach a leader whose entries it lacks. So it would otherwise go on writing for a revoked client.
-    async fn catch_up(&self, deadline: Instant) -> Result<(), Failure> {
-        let mut failed = CountsAsFailed(Some(&self.meter));
-        let position = |consistency, at_least| self.turn.position(consistency, at_least);
-        loop {
-            match timeout_at(deadline, self.reads.view(false, position)).await.map_err(|_| Failure::NO_LEADER)? {
-                Ok(_) => break,
-                Err(failure) if failure == Failure::NO_LEADER => {}
-                Err(failure) => return Err(failure),
-            }
-        }
-        failed.0.take();
-        Ok(())
     }
 
     fn has_authors(&self) -> bool {

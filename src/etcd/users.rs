@@ -82,7 +82,9 @@ impl Service {
             }
         }
         self.check_capable(ENTRY_VERSION_OF_USERS).await?;
-        self.request(call, &StoreRequest::ChangeUsers(change)).await.map(|(header, _)| header)
+        let (at, header, _) = self.request_at(call, &StoreRequest::ChangeUsers(change)).await?;
+        self.reads.note_users_changed(at);
+        Ok(header)
     }
 
     /// Gives a token for a password. If the password changes meanwhile, the token is invalid.
@@ -140,7 +142,11 @@ impl Service {
     /// # Errors
     /// A user is needed, and the caller has not logged in, or may not do this.
     pub async fn check_user(&self, needed: NeededUser, login: &Login) -> Result<(), Failure> {
-        let view = self.position(true).await?;
+        let view = match needed {
+            // Each write of a client with a password passes here.
+            NeededUser::Any => self.present_users(login).await?,
+            NeededUser::Root => self.position(true).await?,
+        };
         permit_method(view.users.as_deref(), login, needed)
     }
 
@@ -186,7 +192,7 @@ impl Service {
     /// # Errors
     /// A user is needed, and the caller has not logged in.
     pub async fn user_of_write<'a>(&self, login: &'a Login) -> Result<Option<&'a str>, Failure> {
-        let view = self.position(true).await?;
+        let view = self.present_users(login).await?;
         self.note_needed_users(view.users.is_some());
         login.user(view.users.as_deref())
     }

@@ -20,6 +20,7 @@ use raftctl_kv::codec::client::{WireAnswer, WireResponse, command_bytes};
 use raftctl_kv::codec::peer::PeerMessage;
 use raftctl_observe::{Level, Log, describe, severity};
 use raftctl_raft::{Event, Fault, NodeId, Time};
+use raftctl_replica::serving::add_note;
 use raftctl_replica::{Input, Outputs, Replica};
 use raftctl_storage::kept_logs::SharedOldestState;
 use raftctl_storage::{SyncLatency, begin_recovery, layout};
@@ -209,6 +210,7 @@ impl EventLoop {
             }
             self.follow_members();
             self.services.principals.note_users(self.replica.machine().needed_users());
+            self.publish_freshness();
             if self.is_removed() {
                 return Ended::Removed;
             }
@@ -419,7 +421,7 @@ impl EventLoop {
             self.story.note_got(now, self.replica.core(), &message.envelope, is_cut);
         }
         if !is_cut {
-            self.note_announced_commit(&message.envelope, now);
+            self.services.state_queries.freshness.take_message(now, &message, &self.replica);
             self.replica.step(now, wall, Input::Peer(message));
         }
     }
@@ -611,7 +613,8 @@ impl EventLoop {
         self.note_turn(now, &outputs.events);
         let (cuts, transport, core) = (&self.cuts, &mut self.transport, self.replica.core());
         let mut story = Some(&mut self.story).filter(|story| story.is_detailed());
-        outputs.send.drain_to(|message| {
+        outputs.send.drain_to(|mut message| {
+            add_note(now, &mut message, &self.replica);
             let is_cut = cuts.drops_to(message.envelope.to);
             if let Some(story) = &mut story {
                 story.note_sent(now, core, &message.envelope, is_cut);

@@ -58,7 +58,6 @@ mod scheduling;
 mod self_checks;
 mod services;
 mod shutdown;
-mod staleness;
 mod start;
 mod state_queries;
 #[cfg(test)]

@@ -12,7 +12,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use raftctl_kv::api::{Answer, Consistency, NodeStatus, Query, Refused, Request, RequestBody};
 use raftctl_kv::state_machine::{Change, Entry, EtcdRevisions, History, KeyRevisions, StateMachine, Users};
-use raftctl_raft::{Config, Envelope, Index, Message, NodeId, Term, Time};
+use raftctl_raft::{Config, Index, NodeId, Term, Time};
+use raftctl_replica::serving::Freshness;
 use raftctl_replica::{Input, SharedRead};
 use raftctl_system::clock::since_boot;
 use raftctl_system::threads::Threads;
@@ -22,7 +23,6 @@ use crate::clock::wall_ms;
 use crate::event_loop::EventLoop;
 use crate::http::{Page, PageRequest, Reply};
 use crate::report::OWN;
-use crate::staleness::Staleness;
 
 /// Maximum number of queries that wait for the event loop, and also of those that wait for the leader's confirmation.
 pub const STATE_QUERIES_MAX: usize = 4_096;
@@ -245,8 +245,8 @@ impl StateHandle {
         super::http::request_page(page, &self.page_requests).await
     }
 
-    /// Whether the node leads, or its state is at most an election timeout old.
-    pub fn is_current(&self) -> bool {
+    /// Whether the rights of clients that the node enforces are at most an election timeout old.
+    pub fn has_current_rights(&self) -> bool {
         since_boot() < Duration::from_millis(self.current_until_ms.load(Ordering::Relaxed))
     }
 
@@ -292,7 +292,7 @@ pub struct PendingQueries {
     waiting_count: usize,
     last_read: u64,
     leaderless_since: Option<Time>,
-    staleness: Staleness,
+    pub(crate) freshness: Freshness,
     is_stopping: watch::Sender<bool>,
     current_until_ms: Arc<AtomicU64>,
 }
@@ -310,7 +310,7 @@ impl PendingQueries {
             waiting_count: 0,
             last_read: 0,
             leaderless_since: None,
-            staleness: Staleness::default(),
+            freshness: Freshness::default(),
             is_stopping: sender,
             current_until_ms: Arc::clone(&current_until_ms),
         };
@@ -328,12 +328,12 @@ impl PendingQueries {
 }
 
 impl EventLoop {
-    pub(crate) fn note_announced_commit(&mut self, envelope: &Envelope, now: Time) {
-        if let Message::Heartbeat(heartbeat) = &envelope.message
-            && envelope.term >= self.replica.core().term()
-        {
-            self.services.state_queries.staleness.note_heartbeat(heartbeat.commit, now);
-        }
+    /// Tells other threads for how long they may forward writes.
+    pub(crate) fn publish_freshness(&mut self) {
+        let queries = &mut self.services.state_queries;
+        queries.freshness.end_turn(self.clock.now(), &self.replica);
+        let until = self.clock.since_boot_at(queries.freshness.forwards_until(&self.replica));
+        queries.current_until_ms.store(until.as_millis() as u64, Ordering::Relaxed);
     }
 
     /// Answers the queries that have arrived, or lets them wait for the leader's confirmation. All queries of one turn
@@ -344,12 +344,6 @@ impl EventLoop {
             Some(_) => None,
             None => self.services.state_queries.leaderless_since.or(Some(now)),
         };
-        let queries = &mut self.services.state_queries;
-        queries.staleness.note_applied(Index(self.replica.machine().applied()));
-        let current_at = if self.replica.core().is_leader() { Some(now) } else { queries.staleness.current_at() };
-        let until = current_at.map_or(Duration::ZERO, |at| self.clock.since_boot_at(at) + self.facts.election_timeout);
-        queries.current_until_ms.store(until.as_millis() as u64, Ordering::Relaxed);
-
         let mut next = first.or_else(|| self.services.state_queries.arriving.try_recv().ok());
         if next.is_none() {
             return;

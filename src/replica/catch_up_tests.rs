@@ -140,7 +140,7 @@ fn records_that_were_read_for_an_earlier_leadership_are_not_sent() {
     let beat = Heartbeat { commit: Index(0), read_seq: 0, epoch: 1, timeout_now_cancelled: 0 };
     let (from, to, to_storage) = (NodeId(behind), NodeId(leader), StorageId(u128::from(leader)));
     let envelope = Envelope { from, to, to_storage, term: last.term.next(), message: Message::Heartbeat(beat) };
-    world.step(leader, Input::Peer(PeerMessage { envelope, records: Vec::new(), bulk: false }));
+    world.step(leader, Input::Peer(PeerMessage { envelope, records: Vec::new(), bulk: false, note: None }));
     let now = world.now;
     world.node(leader).finish_fetches(now);
     world.turn(leader);

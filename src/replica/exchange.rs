@@ -283,7 +283,7 @@ impl Sends {
                 Some(Attached { records, bulk, .. }) => (mem::take(records), *bulk),
                 None => (Vec::new(), false),
             };
-            send(PeerMessage { envelope, records, bulk });
+            send(PeerMessage { envelope, records, bulk, note: None });
         }
         self.attached.clear();
     }

@@ -33,6 +33,7 @@ mod log;
 mod members;
 mod out;
 mod program;
+pub mod serving;
 mod setup;
 pub mod shares;
 mod snapshots;

@@ -234,7 +234,7 @@ impl Replica {
 
     fn take_peer_message(&mut self, now: Time, message: PeerMessage) {
         let Some(message) = self.snapshots.hold_if_early(now, message, &self.core) else { return };
-        let PeerMessage { mut envelope, mut records, bulk: _ } = message;
+        let PeerMessage { mut envelope, mut records, .. } = message;
         if let Message::Append(append) = &mut envelope.message {
             let was_empty = append.entries.is_empty();
             records = self.members.storable_records(now, append, records, &self.core);

@@ -696,7 +696,7 @@ fn append_of(from: u64, to: u64, term: Term, prev: LogId, link: u32, kind: Kind,
     let message = Message::Append(Append { prev, entries, commit, epoch: 1, commit_only: false });
     let to_storage = StorageId(u128::from(to));
     let envelope = Envelope { from: NodeId(from), to: NodeId(to), to_storage, term, message };
-    PeerMessage { envelope, records: vec![record.freeze()], bulk: false }
+    PeerMessage { envelope, records: vec![record.freeze()], bulk: false, note: None }
 }
 
 /// R99: while the lease lasts, the leader needs no message. A leader that was cut off or paused asks the others again.

@@ -18,9 +18,11 @@ pub const FRAME_LENGTH_BYTES: usize = 4;
 /// Version of everything after the hello. Peers and clients with another version are refused.
 pub const PROTOCOL_VERSION: u16 = 1;
 
-/// Newest version of the requests and answers of clients that this program understands. `codec::client::released`
-/// describes version 0.
-pub const MESSAGES_VERSION: u8 = 1;
+/// Newest version of the messages that this program understands. `codec::client::released` describes version 0.
+pub const MESSAGES_VERSION: u8 = 2;
+
+/// First version in which a heartbeat may have a `LeaderNote`. An older peer would close the connection.
+pub const MESSAGES_VERSION_OF_NOTES: u8 = 2;
 
 /// Length of the part of a hello's body that every version sends.
 pub const HELLO_BYTES_MIN: usize = 64;
@@ -151,7 +153,7 @@ impl ConnectionKind {
 pub struct Hello {
     pub version: u16,
     pub kind: ConnectionKind,
-    /// Newest version of the requests and answers of clients that the sender understands.
+    /// Newest version of the messages that the sender understands.
     pub messages: u8,
     pub cluster: ClusterId,
     /// The sender; zero for a client.

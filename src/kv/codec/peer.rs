@@ -31,6 +31,9 @@ pub const PEER_FRAME_BYTES_MAX: usize = super::record::RECORD_PAYLOAD_BYTES_MAX 
 /// Bytes between the length of a frame and the fields of its message type: type, flags, sender, receiver and term.
 pub const ENVELOPE_BYTES: usize = 44;
 
+/// Bytes of a `LeaderNote`.
+const NOTE_BYTES: usize = 16;
+
 /// Bytes of a snapshot message's fields, without its configuration.
 const SNAPSHOT_FIELD_BYTES: usize = 72;
 
@@ -44,6 +47,22 @@ pub struct PeerMessage {
     /// Whether the records were read from log files or a snapshot, for a peer that is far behind. Such a message takes
     /// the bulk connection, so that it never delays heartbeats and new entries.
     pub bulk: bool,
+    /// Only heartbeats have one, and only for peers that understand `MESSAGES_VERSION_OF_NOTES`.
+    pub note: Option<LeaderNote>,
+}
+
+/// What a leader adds to a heartbeat, so that the follower knows whether it may serve clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LeaderNote {
+    /// The current rights of clients.
+    Rights {
+        /// Index of the newest committed configuration.
+        config: Index,
+        /// `Users::version` of the leader's state.
+        users: u64,
+    },
+    /// The leader gets no replies from this follower, or from a quorum.
+    NoReplies,
 }
 
 /// Why a frame is not a message.
@@ -96,7 +115,7 @@ pub fn encoded_bytes(message: &PeerMessage) -> usize {
         Message::Snapshot(chunk) => SNAPSHOT_FIELD_BYTES + members_bytes(&chunk.meta.config),
         Message::SnapshotReply(_) => 56,
     };
-    FRAME_LENGTH_BYTES + ENVELOPE_BYTES + fields + record_bytes(message)
+    FRAME_LENGTH_BYTES + ENVELOPE_BYTES + fields + message.note.map_or(0, |_| NOTE_BYTES) + record_bytes(message)
 }
 
 /// Appends the message as one frame, with its records by reference.
@@ -124,6 +143,14 @@ pub fn encode_head(message: &PeerMessage, out: &mut BytesMut) {
     out.put_u128_le(to_storage.0);
     out.put_u64_le(term.0);
     put_fields(body, out);
+    match message.note {
+        Some(LeaderNote::Rights { config, users }) => {
+            out.put_u64_le(config.0);
+            out.put_u64_le(users);
+        }
+        Some(LeaderNote::NoReplies) => out.put_bytes(0, NOTE_BYTES),
+        None => {}
+    }
     assert_eq!(out.len() - start + records_length, frame_length, "the declared length of a message is its length");
 }
 
@@ -142,6 +169,8 @@ pub fn decode(frame: Bytes) -> Result<PeerMessage, PeerError> {
     let to_storage = StorageId(fields.try_get_u128_le()?);
     let term = take_term(&mut fields)?;
     let mut message = take_fields(code, flag, &mut fields)?;
+    let has_note = matches!(message, Message::Heartbeat(_)) && fields.len() >= NOTE_BYTES;
+    let note = has_note.then(|| take_note(&mut fields));
     let mut records = Vec::new();
     let payload = frame.slice(frame.len() - fields.len()..);
     if let Message::Append(append) = &mut message {
@@ -156,7 +185,14 @@ pub fn decode(frame: Bytes) -> Result<PeerMessage, PeerError> {
     } else if !fields.is_empty() {
         return Err(PeerError::Trailing { bytes: fields.len() });
     }
-    Ok(PeerMessage { envelope: Envelope { from, to, to_storage, term, message }, records, bulk: false })
+    Ok(PeerMessage { envelope: Envelope { from, to, to_storage, term, message }, records, bulk: false, note })
+}
+
+fn take_note(fields: &mut &[u8]) -> LeaderNote {
+    match (fields.get_u64_le(), fields.get_u64_le()) {
+        (0, 0) => LeaderNote::NoReplies,
+        (config, users) => LeaderNote::Rights { config: Index(config), users },
+    }
 }
 
 fn record_bytes(message: &PeerMessage) -> usize {
@@ -559,6 +595,7 @@ mod tests {
             },
             records: Vec::new(),
             bulk: false,
+            note: None,
         }
     }
 
@@ -658,6 +695,15 @@ mod tests {
     fn every_message_reads_back_as_it_was_sent() {
         for message in samples() {
             assert_eq!(encode_frame(&message).len(), encoded_bytes(&message));
+            assert_eq!(decode(body_of(&message)), Ok(message));
+        }
+    }
+
+    #[test]
+    fn a_heartbeat_reads_back_with_its_note() {
+        let beat = Heartbeat { commit: Index(4), read_seq: 5, epoch: 6, timeout_now_cancelled: 7 };
+        for note in [LeaderNote::NoReplies, LeaderNote::Rights { config: Index(3), users: 0 }] {
+            let message = PeerMessage { note: Some(note), ..envelope(Message::Heartbeat(beat)) };
             assert_eq!(decode(body_of(&message)), Ok(message));
         }
     }

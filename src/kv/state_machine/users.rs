@@ -188,6 +188,11 @@ impl Users {
         self.revision
     }
 
+    /// A number that rises with every change. The revision does not count `auth enable`.
+    pub fn version(&self) -> u64 {
+        self.revision.saturating_mul(2).saturating_add(self.is_on.into())
+    }
+
     pub fn users(&self) -> &BTreeMap<String, User> {
         &self.users
     }

@@ -240,7 +240,7 @@ impl Log {
                 let entries = entries_of(&envelope);
                 let records = self.records_from_tail(entries.first, entries.last());
                 let bulk = self.is_on_bulk(peer, core);
-                out.sends.complete.push(PeerMessage { envelope, records, bulk });
+                out.sends.complete.push(PeerMessage { envelope, records, bulk, note: None });
                 continue;
             }
             let (first, last) = (catch_up.next_to_read(entries), entries.last().min(tail_first.prev()));
@@ -288,7 +288,7 @@ impl Log {
             records.extend(self.tail.slices(read_to.next(), entries.last()));
         }
         let length_bytes: usize = records.iter().map(Bytes::len).sum();
-        (length_bytes as u64 == entries.bytes()).then_some(PeerMessage { envelope, records, bulk: true })
+        (length_bytes as u64 == entries.bytes()).then_some(PeerMessage { envelope, records, bulk: true, note: None })
     }
 
     /// Tells the core that an append cannot be sent, so that it probes the peer (contract 4).

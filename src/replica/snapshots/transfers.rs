@@ -76,7 +76,7 @@ impl Snapshots {
         let Message::Snapshot(chunk) = &envelope.message else { unreachable!("only chunks wait for their bytes") };
         match result {
             Ok(bytes) if bytes.len() == chunk.length as usize => {
-                out.sends.complete.push(PeerMessage { envelope, records: vec![bytes], bulk: true });
+                out.sends.complete.push(PeerMessage { envelope, records: vec![bytes], bulk: true, note: None });
             }
             Ok(bytes) => {
                 report_failure(

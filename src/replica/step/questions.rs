@@ -44,6 +44,11 @@ impl Replica {
         self.core.is_leader()
     }
 
+    /// Whether the state has an entry of the present term, and so everything that earlier leaders have committed.
+    pub(crate) fn has_applied_present_term(&self) -> bool {
+        self.state.last().id.term == self.core.term()
+    }
+
     pub fn core(&self) -> &Core {
         &self.core
     }

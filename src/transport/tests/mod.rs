@@ -157,6 +157,7 @@ fn message(from: u64, to: u64, message: Message) -> PeerMessage {
         envelope: Envelope { from: NodeId(from), to: NodeId(to), to_storage: storage(to), term: Term(3), message },
         records: Vec::new(),
         bulk: false,
+        note: None,
     }
 }
 

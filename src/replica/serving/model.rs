@@ -1,0 +1,237 @@
+//! Real replicas under seeded faults, with the rules of this folder around them as in a node.
+
+use core::time::Duration;
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::BytesMut;
+use raftctl_kv::api::{Administration, MemberChange, RequestBody};
+use raftctl_kv::codec::entry::encode_store_request;
+use raftctl_kv::codec::{PeerMessage, Settings};
+use raftctl_kv::state_machine::{StoreRequest, UserChange};
+use raftctl_raft::{Config, ENTRY_VERSION_NEWEST, Index, Message, NodeId, Revoked, Time, TrustChange};
+
+use super::{Freshness, add_note};
+use crate::testing::{ELECTION_TIMEOUT, SeededRng, World, member};
+use crate::{Input, Limits, Replica};
+
+const STEP: Duration = Duration::from_millis(10);
+
+#[derive(Default)]
+struct Process {
+    rules: Freshness,
+    forwards_until: Time,
+    /// Version 0.5.0 neither sends nor gets notes.
+    is_old: bool,
+    /// The commit index for which the rule of that version waits.
+    announced: Option<(Index, Time)>,
+    is_paused: bool,
+    gets_no_entries: bool,
+    inbox: Vec<PeerMessage>,
+}
+
+struct Model {
+    world: World,
+    processes: BTreeMap<u64, Process>,
+    changes: u64,
+}
+
+impl Model {
+    /// Also returns the leader and a follower.
+    fn of(count: u64) -> (Model, u64, u64) {
+        let members = (1..=count).map(NodeId).map(member).collect();
+        let config = Config { entry_version: ENTRY_VERSION_NEWEST, ..Config::of(members, Vec::new()) };
+        let mut world = World::founded(config, Limits::default(), Settings::default());
+        let leader = world.elect();
+        let mut model = Model { world, processes: BTreeMap::new(), changes: 0 };
+        model.processes.extend((1..=count).map(|id| (id, Process::default())));
+        model.run(1_000);
+        (model, leader, leader % count + 1)
+    }
+
+    fn process(&mut self, id: u64) -> &mut Process {
+        self.processes.get_mut(&id).unwrap()
+    }
+
+    fn forwards(&self, id: u64) -> bool {
+        self.world.now < self.processes[&id].forwards_until
+    }
+
+    /// Sends a request to each node that believes that it leads.
+    fn ask_leaders(&mut self, ask: impl Fn(&mut World, u64) -> u64) {
+        for (id, process) in &self.processes {
+            if !process.is_paused && self.world.replica(*id).is_leader() {
+                ask(&mut self.world, *id);
+            }
+        }
+    }
+
+    /// Revokes a certificate, or changes the users of the etcd API.
+    fn change_rights(&mut self, of_users: bool) {
+        self.changes += 1;
+        let name = format!("client-{}", self.changes);
+        let ask = if of_users {
+            let mut command = BytesMut::new();
+            encode_store_request(&StoreRequest::ChangeUsers(UserChange::AddRole { name }), &mut command);
+            RequestBody::Write(command.freeze())
+        } else {
+            let change = TrustChange::Revoke(Revoked { name, issued_until_s: 1 });
+            RequestBody::Administer(Administration::Change(MemberChange::Trust(change)))
+        };
+        self.ask_leaders(|world, id| world.ask(id, ask.clone()));
+    }
+
+    /// Lets time pass while a client writes.
+    fn run(&mut self, millis: u64) {
+        for _ in 0..millis / 50 {
+            self.ask_leaders(|world, id| world.put(id, "key", "value"));
+            (0..5).for_each(|_| self.step());
+        }
+    }
+
+    fn step(&mut self) {
+        self.world.now += STEP;
+        for id in 1..=self.processes.len() as u64 {
+            if !self.process(id).is_paused {
+                self.turn(id);
+            }
+        }
+    }
+
+    fn turn(&mut self, id: u64) {
+        let (now, world, process) = (self.world.now, &mut self.world, self.processes.get_mut(&id).unwrap());
+        for message in process.inbox.drain(..) {
+            if let Message::Heartbeat(beat) = &message.envelope.message
+                && message.envelope.term >= world.replica(id).core().term()
+            {
+                process.announced.get_or_insert((beat.commit, now));
+            }
+            process.rules.take_message(now, &message, world.replica(id));
+            world.deliver(message);
+        }
+        world.step(id, Input::Tick);
+        world.turn(id);
+        let (replica, is_old) = (&*world.replica(id), process.is_old);
+        process.rules.end_turn(now, replica);
+        let applied = process.announced.take_if(|(commit, _)| commit.0 <= replica.machine().applied());
+        if !is_old {
+            process.forwards_until = process.rules.forwards_until(replica);
+        } else if let Some(at) = replica.is_leader().then_some(now).or(applied.map(|(_, at)| at)) {
+            process.forwards_until = at + ELECTION_TIMEOUT;
+        }
+        for mut message in core::mem::take(&mut world.network) {
+            let to = message.envelope.to;
+            let receiver = self.processes.get_mut(&to.0).unwrap();
+            if !is_old && !receiver.is_old {
+                add_note(now, &mut message, world.replica(id));
+            }
+            let is_lost = receiver.gets_no_entries && matches!(message.envelope.message, Message::Append(_));
+            if !is_lost && !world.cuts.contains(&(NodeId(id), to)) {
+                receiver.inbox.push(message);
+            }
+        }
+    }
+
+    fn heal(&mut self) {
+        self.world.heal();
+        for (id, process) in &mut self.processes {
+            (process.is_paused, process.gets_no_entries) = (false, false);
+            self.world.node(*id).is_disk_slow = false;
+            self.world.step(*id, Input::DiskLow(false));
+        }
+    }
+
+    fn draw_event(&mut self, rng: &mut SeededRng) {
+        let count = self.processes.len() as u64;
+        let (id, other) = (rng.roll(count) + 1, rng.roll(count) + 1);
+        match rng.roll(120) {
+            0 => self.world.cut_off(id),
+            1 => self.world.cuts.extend([(NodeId(id), NodeId(other))]),
+            2 => self.process(id).gets_no_entries = true,
+            3 => self.world.node(id).is_disk_slow = true,
+            4 => self.world.step(id, Input::DiskLow(true)),
+            // Version 0.5.0 trusts the heartbeats that it finds after a pause.
+            5 => self.process(id).is_paused = !self.process(id).is_old,
+            6 => {
+                self.world.kill(id);
+                self.world.start(id);
+                *self.process(id) = Process { is_old: self.process(id).is_old, ..Process::default() };
+            }
+            7 => self.ask_leaders(|world, leader| world.ask(leader, RequestBody::Transfer { to: Some(NodeId(id)) })),
+            8..=9 => self.heal(),
+            10..=14 => self.change_rights(rng.roll(2) == 0),
+            _ => {}
+        }
+    }
+}
+
+/// The changes of rights in a configuration and in the users of a replica.
+fn changes_in(config: &Config, replica: &Replica) -> BTreeSet<String> {
+    let roles = replica.machine().users().into_iter().flat_map(|users| users.roles().keys());
+    config.trust.revoked.iter().map(|revoked| &revoked.name).chain(roles).cloned().collect()
+}
+
+/// Every forwarded write counts as committed, because a node may reach the leader as a client although it is cut off.
+#[test]
+fn no_node_forwards_for_a_client_whose_revocation_it_has_confirmed_or_that_is_two_election_timeouts_old() {
+    let (mut revocations, mut forwarded_while_lagging) = (0, 0);
+    for seed in 0..60 {
+        let (mut model, ..) = Model::of(3 + seed % 2 * 2);
+        let mut rng = SeededRng::of(seed);
+        model.processes.values_mut().for_each(|process| process.is_old = seed % 3 == 0 && rng.roll(2) == 0);
+        let (mut committed, mut confirmed) = (BTreeMap::new(), BTreeSet::new());
+        let mut newest = 0;
+        for _ in 0..600 {
+            model.draw_event(&mut rng);
+            model.run(50);
+            for id in 1..=model.processes.len() as u64 {
+                let (now, forwards) = (model.world.now, model.forwards(id));
+                let replica = &*model.world.replica(id);
+                for name in changes_in(&replica.core().known_configs()[0].1, replica) {
+                    committed.entry(name.clone()).or_insert(now);
+                    confirmed.insert((id, name));
+                }
+                newest = newest.max(replica.machine().applied());
+                if !forwards {
+                    continue;
+                }
+                forwarded_while_lagging += u64::from(replica.machine().applied() + 20 < newest);
+                let enforced = changes_in(replica.core().config(), replica);
+                for (name, at) in committed.iter().filter(|(name, _)| !enforced.contains(*name)) {
+                    assert!(!confirmed.contains(&(id, name.clone())), "seed {seed}: node {id} has forgotten {name}");
+                    assert!(now.since(*at) < ELECTION_TIMEOUT * 2, "seed {seed}: node {id} forwards for {name}");
+                }
+            }
+        }
+        revocations += committed.len();
+    }
+    assert!(revocations > 500 && forwarded_while_lagging > 500, "{revocations}, {forwarded_while_lagging}");
+}
+
+#[test]
+fn a_follower_with_a_full_disk_forwards_until_the_rights_change() {
+    for of_users in [false, true] {
+        let (mut model, _, follower) = Model::of(3);
+        model.world.step(follower, Input::DiskLow(true));
+        for _ in 0..100 {
+            model.run(50);
+            assert!(model.forwards(follower));
+        }
+        model.change_rights(of_users);
+        model.run(600);
+        assert!(!model.forwards(follower));
+        model.heal();
+        model.run(1_500);
+        assert!(model.forwards(follower));
+    }
+}
+
+#[test]
+fn under_an_older_leader_a_follower_forwards_only_while_it_keeps_up() {
+    let (mut model, leader, follower) = Model::of(3);
+    model.process(leader).is_old = true;
+    model.run(2_000);
+    assert!(model.forwards(follower));
+    model.process(follower).gets_no_entries = true;
+    model.run(700);
+    assert!(!model.forwards(follower));
+}
