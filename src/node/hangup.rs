@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
-use raftctl_observe::{Level, Log};
+use raftctl_observe::{Level, Log, file_thread};
 use raftctl_system::terminal::{has_terminal, ignores_hangup};
 use rustix::process::{Signal, getpid, kill_process};
 use tokio::runtime::Runtime;
@@ -21,7 +21,10 @@ pub fn listen(runtime: &Runtime, log: &Arc<Log>) -> io::Result<()> {
     tokio::spawn(async move {
         while hangups.recv().await.is_some() {
             if !ends_with_terminal || has_terminal() {
-                reopen(&log);
+                let shared = Arc::clone(&log);
+                if !file_thread::submit(move || reopen(&shared)) {
+                    log.line(Level::Warn, "SIGHUP received, but the disk of the log file does not answer");
+                }
                 continue;
             }
             // Acts only once: the shell and the kernel both send SIGHUP, and a second SIGTERM would end the node at

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::problems::{Problem, Severity};
-use raftctl_observe::{Level, Log};
+use raftctl_observe::{Level, Log, file_thread};
 use raftctl_raft::Index;
 use raftctl_storage::layout::{FatalEntry, LastFailure};
 
@@ -65,6 +65,7 @@ pub(crate) fn name_entry_on_panic(dir: &Path, log: &Arc<Log>, echo: bool) {
     let log = Arc::downgrade(log);
     let usual = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
+        file_thread::flush();
         usual(panic);
         let Some((index, log)) = raftctl_replica::applying::entry().zip(log.upgrade()) else { return };
         let entry = note_entry(&dir, index, &panic.to_string(), &log);
@@ -74,6 +75,7 @@ pub(crate) fn name_entry_on_panic(dir: &Path, log: &Arc<Log>, echo: bool) {
             // The thread that prints the log may not run again. If this fails too, the files have the index.
             let _ = writeln!(std::io::stderr(), "error[{}]: {what}\n  try: {}", Code::FatalEntry, FatalEntry::FIX);
         }
+        file_thread::flush();
         // A build that unwinds would otherwise wait for a large entry for ever.
         std::process::abort();
     }));

@@ -39,6 +39,7 @@ pub fn watch(dir: &Path, log: &Arc<Log>) -> io::Result<Watch> {
                 _ => continue,
             };
             log.line(Level::Error, &format!("stopped: {} was {because} while the node was running", path.display()));
+            raftctl_observe::file_thread::flush();
             // An orderly stop would write to these paths.
             std::process::exit(1);
         }

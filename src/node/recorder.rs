@@ -15,13 +15,14 @@
 use core::time::Duration;
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use jiff::Timestamp;
 use raftctl_kv::api::{
     Answer, ClientId, CutLinks, InjectedFaults, Refused, Response, Right, STORY_WAIT_MAX, StoryPlace, StoryRequest,
 };
 use raftctl_kv::codec::client::{WireAnswer, WireResponse};
-use raftctl_observe::{Level, LogFile, severity};
+use raftctl_observe::{Level, LogFile, file_thread, severity};
 use raftctl_raft::{Core, Envelope, Event, Index, LogId, NodeId, Term, Time};
 use raftctl_storage::layout;
 use raftctl_story::{Message, Names, NodeEvent, PartHeader, PartMember, Record, State, What};
@@ -110,7 +111,7 @@ struct WaitingRequest {
 /// has the first ones, and then fewer and fewer.
 #[derive(Debug)]
 pub struct EventsFile {
-    file: LogFile,
+    file: Arc<Mutex<LogFile>>,
     /// What the last event says.
     last: String,
     /// How many events in a row have said that, and how many of the last ones the file does not have.
@@ -121,7 +122,7 @@ pub struct EventsFile {
 impl EventsFile {
     pub fn open(dir: &Path) -> EventsFile {
         let file = LogFile::open(&layout::node_events(dir), EVENTS_FILE_BYTES_MAX);
-        EventsFile { file, last: String::new(), repeated: 0, omitted: 0 }
+        EventsFile { file: Arc::new(Mutex::new(file)), last: String::new(), repeated: 0, omitted: 0 }
     }
 
     /// Whether the process before this one had injected faults when it ended.
@@ -154,11 +155,14 @@ impl EventsFile {
         self.append(record);
     }
 
-    /// Adds a line. If the disk refuses it, it is lost, as with a log.
+    /// Adds a line. If the disk refuses it, or has not answered for thousands of lines, it is lost, as with a log.
     fn append(&mut self, record: Record) {
         let now_us = u64::try_from(Timestamp::now().as_microsecond()).unwrap_or(0);
         if let Some(line) = record.at(now_us).line() {
-            self.file.append(&format!("{line}\n"));
+            let file = Arc::clone(&self.file);
+            file_thread::submit(move || {
+                file.lock().unwrap_or_else(PoisonError::into_inner).append(&format!("{line}\n"));
+            });
         }
     }
 }
@@ -833,6 +837,7 @@ mod tests {
             _ => None,
         });
         assert_eq!(last, Some(attempts + 2), "the newest one is there");
+        file_thread::flush();
         let file = std::fs::read_to_string(layout::node_events(folder.path())).expect("it is written");
         assert!(file.lines().count() < 50 && file.contains("peer-lost") && file.contains(r#""count":"#), "{file}");
     }

@@ -188,6 +188,7 @@ fn run_serving(options: &NodeOptions, hooks: Hooks) -> Result<Finished, NodeErro
         Err(error) => log.problem(Level::Error, error.code().as_str(), &text),
     }
     EventsFile::open(&options.dir).note(Record::of(0, &file.name, NodeEvent::Stop { because }));
+    raftctl_observe::file_thread::flush();
     ended
 }
 

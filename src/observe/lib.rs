@@ -13,6 +13,7 @@ mod describe;
 mod etcd_meter;
 pub mod etcd_metrics;
 mod file;
+pub mod file_thread;
 mod level;
 mod line;
 mod log;

@@ -1,16 +1,17 @@
 //! The log of one node: a severity filter in front of a file of limited size, and an echo on stderr for users at a
 //! terminal.
 //!
-//! `line` never waits for a terminal and never fails. Lines above the rate limit, or refused by the disk, are counted,
-//! and the log names their number before its next line. The file is not buffered: a crash of the process loses no line.
+//! `line` never waits for a terminal or a disk, and never fails. Lines above the rate limit, or refused by the disk, are
+//! counted, and the log names their number before its next line.
 
 use std::io;
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::file::{LOG_FILE_BYTES_MAX, LogFile};
+use crate::file_thread;
 use crate::level::Level;
 use crate::line::{LogLine, format_line};
 
@@ -40,31 +41,35 @@ pub struct LogOptions {
 pub struct Log {
     name: String,
     level: Level,
-    sink: Mutex<Sink>,
+    rate: Mutex<Rate>,
+    sink: Arc<Mutex<Sink>>,
     echo: Option<Echo>,
 }
 
 #[derive(Debug)]
 struct Sink {
     file: LogFile,
+    /// Number of lost lines that the file does not mention yet.
+    lost: u64,
+}
+
+#[derive(Debug)]
+struct Rate {
     second_began: Instant,
     lines_this_second: u32,
-    lost: u64,
+    /// Number of lines that were dropped since the last one that went to the sink.
+    dropped: u64,
 }
 
 impl Log {
     /// Opens the file for appending. A file that cannot be opened is tried again with each line.
     pub fn open(options: &LogOptions) -> Log {
-        let sink = Sink {
-            file: LogFile::open(&options.file, LOG_FILE_BYTES_MAX),
-            second_began: Instant::now(),
-            lines_this_second: 0,
-            lost: 0,
-        };
+        let sink = Sink { file: LogFile::open(&options.file, LOG_FILE_BYTES_MAX), lost: 0 };
         Log {
             name: options.name.clone(),
             level: options.level,
-            sink: Mutex::new(sink),
+            rate: Mutex::new(Rate { second_began: Instant::now(), lines_this_second: 0, dropped: 0 }),
+            sink: Arc::new(Mutex::new(sink)),
             echo: options.echo.then(Echo::start).flatten(),
         }
     }
@@ -93,31 +98,47 @@ impl Log {
             return;
         }
         let now = jiff::Timestamp::now();
-        let mut sink = self.sink.lock().unwrap_or_else(PoisonError::into_inner);
-        if !sink.may_write(level) {
-            sink.lost += 1;
+        let mut rate = self.rate.lock().unwrap_or_else(PoisonError::into_inner);
+        if !rate.may_write(level) {
+            rate.dropped += 1;
             return;
         }
-        let lost = sink.lost + sink.file.take_lost();
-        sink.lost = lost;
-        if lost > 0 {
-            let notice =
-                format_line(now, Level::Warn, &self.name, &format!("{lost} log lines before this one were lost"));
-            if sink.file.append(&notice) {
-                sink.lost = 0;
-            }
-            // The failure to write this notice is not counted: no line of an event was lost.
-            sink.file.take_lost();
-        }
         let line = format_line(now, level, &self.name, text);
-        sink.file.append(&line);
         if let Some(echo) = &self.echo {
-            echo.send(line);
+            echo.send(line.clone());
         }
+        let (sink, name, dropped) = (Arc::clone(&self.sink), self.name.clone(), rate.dropped);
+        let is_queued = file_thread::submit(move || {
+            let mut sink = sink.lock().unwrap_or_else(PoisonError::into_inner);
+            sink.report_lost(dropped, now, &name);
+            sink.file.append(&line);
+        });
+        rate.dropped = if is_queued { 0 } else { dropped + 1 };
+    }
+}
+
+impl Drop for Log {
+    fn drop(&mut self) {
+        file_thread::flush();
     }
 }
 
 impl Sink {
+    fn report_lost(&mut self, dropped: u64, now: jiff::Timestamp, name: &str) {
+        self.lost += dropped + self.file.take_lost();
+        if self.lost == 0 {
+            return;
+        }
+        let notice = format!("{} log lines before this one were lost", self.lost);
+        if self.file.append(&format_line(now, Level::Warn, name, &notice)) {
+            self.lost = 0;
+        }
+        // The failure to write this notice is not counted: no line of an event was lost.
+        self.file.take_lost();
+    }
+}
+
+impl Rate {
     fn may_write(&mut self, level: Level) -> bool {
         if self.second_began.elapsed() >= Duration::from_secs(1) {
             self.second_began = Instant::now();
@@ -191,6 +212,7 @@ mod tests {
         let log = open(path.clone(), Level::Info);
         log.line(Level::Debug, "committed up to 3@2");
         log.line(Level::Info, "follows n2 in term 2");
+        file_thread::flush();
         let text = std::fs::read_to_string(path).unwrap();
         assert_eq!(text.lines().count(), 1);
         let line = LogLine::parse(text.trim_end()).unwrap();
@@ -202,11 +224,12 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("node.log");
         let log = open(path.clone(), Level::Debug);
-        log.sink.lock().unwrap().second_began = Instant::now() + Duration::from_secs(3_600);
+        log.rate.lock().unwrap().second_began = Instant::now() + Duration::from_secs(3_600);
         for _ in 0..LINES_PER_SECOND_MAX + 50 {
             log.line(Level::Warn, "dropped a message");
         }
         log.line(Level::Error, "stopped");
+        file_thread::flush();
         let text = std::fs::read_to_string(path).unwrap();
         let lines: Vec<&str> = text.lines().collect();
         assert_eq!(lines.len(), LINES_PER_SECOND_MAX as usize + 2);
@@ -215,11 +238,24 @@ mod tests {
     }
 
     #[test]
+    fn a_line_does_not_wait_for_the_disk() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("node.log");
+        let log = open(path.clone(), Level::Info);
+        let frozen = log.sink.lock().unwrap();
+        log.line(Level::Error, "the disk does not answer");
+        drop(frozen);
+        drop(log);
+        assert!(std::fs::read_to_string(path).unwrap().ends_with("the disk does not answer\n"));
+    }
+
+    #[test]
     fn log_lines_that_a_full_disk_refuses_are_counted() {
         let log = open(PathBuf::from("/dev/full"), Level::Info);
         for _ in 0..3 {
             log.line(Level::Info, "nobody will read this");
         }
+        file_thread::flush();
         let mut sink = log.sink.lock().unwrap();
         assert_eq!(sink.lost + sink.file.take_lost(), 3);
     }
