@@ -237,6 +237,7 @@ codes! {
     QuotaFull = "E0765", Condition;
     FatalEntry = "E0766", Failed;
     BackupUnverified = "E0767", Condition;
+    NotServing = "E0768", Condition;
 
     // simulated worlds, stories and events
     InvariantViolated = "E0801", Corrupt;

@@ -22,7 +22,7 @@ impl Service {
     /// # Errors
     /// No leader has confirmed them in time, or the client has just lost rights.
     pub async fn await_rights(&self, login: &Login, deadline: Instant) -> Result<(), Failure> {
-        if !self.turn.has_current_rights() {
+        if !self.turn.condition.has_current_rights() {
             // Boxed, so that the future of each put stays small.
             Box::pin(self.await_confirmation(deadline)).await?;
         }
@@ -32,7 +32,7 @@ impl Service {
     async fn await_confirmation(&self, deadline: Instant) -> Result<(), Failure> {
         let mut failed = CountsAsFailed(Some(&self.meter));
         let by_heartbeat = async {
-            while !self.turn.has_current_rights() {
+            while !self.turn.condition.has_current_rights() {
                 sleep(CHECK_EVERY).await;
             }
         };

@@ -1,6 +1,7 @@
 //! The few parts of gRPC that are needed: a prefix of five bytes before each message, and a status after the answer.
 
 use core::fmt::Write as _;
+use core::pin::pin;
 use core::time::Duration;
 
 use bytes::{BufMut as _, Bytes, BytesMut};
@@ -14,6 +15,7 @@ use raftctl_observe::client_meter::Protocol;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
+use crate::draining::{RetryToken, Tolerated};
 use crate::gzip;
 use crate::http::{self, Body, Connection};
 use crate::limits::ROOM_WAIT_MAX;
@@ -39,7 +41,15 @@ pub fn is_call(headers: &HeaderMap) -> bool {
 /// Answers a call. A failed call has only a status.
 pub async fn respond(connection: &Connection, request: Request<Incoming>) -> Response<Body> {
     let mut metered = connection.service.meter_call(request.uri().path().trim_start_matches('/'));
-    let answer = answer(connection, request, &mut metered).await;
+    let (tolerated, token) = (Tolerated::by_grpc(request.headers()), RetryToken::default());
+    let answer = {
+        let answer = pin!(answer(connection, request, tolerated, &token, &mut metered));
+        if tolerated.retry {
+            Box::pin(connection.service.draining.or_retry(&token, answer)).await
+        } else {
+            answer.await
+        }
+    };
     end_call(metered, answer.as_ref().err());
     let mut response = match answer {
         Ok(body) => Response::new(body),
@@ -66,6 +76,8 @@ pub fn end_call(metered: Option<MeteredCall>, failure: Option<&Failure>) {
 async fn answer(
     connection: &Connection,
     request: Request<Incoming>,
+    tolerated: Tolerated,
+    token: &RetryToken,
     metered: &mut Option<MeteredCall>,
 ) -> Result<Body, Failure> {
     let Connection { service, caller, progress, new_calls, wrote_in, .. } = connection;
@@ -74,7 +86,6 @@ async fn answer(
     }
     let open = service.open_call()?;
     let (head, body) = request.into_parts();
-    let needs_leader = head.headers.get("hasleader").is_some_and(|value| value == "true");
     let path = head.uri.path().trim_start_matches('/');
     let caller_right = service.admit(path, caller)?;
     let login = service.login(path, &head.headers, caller).await?;
@@ -83,12 +94,14 @@ async fn answer(
         (began + time_allowed(&head.headers, time_max), began + time_allowed(&head.headers, ROOM_WAIT_MAX));
     if let Some(stream) = Stream::of(path) {
         let requests = Requests::of(body, None, new_calls);
-        let body = Body::stream(stream.serve(service, requests, login, needs_leader, (open, metered.take())));
+        let body = Body::stream(stream.serve(service, requests, login, tolerated, (open, metered.take())));
         return Ok(if stream.may_pause() { body } else { body.close_if_unread(progress) });
     }
     let mut timer = service.time_call(Protocol::Grpc, path);
-    if needs_leader {
-        Box::pin(service.check_leader()).await?;
+    if let Err(failure) = service.draining.check_leader(tolerated) {
+        // The client has asked for this error instead of further attempts.
+        token.take();
+        return Err(failure);
     }
     let bytes_max = login.request_bytes_max(REQUEST_BYTES_MAX);
     let message = timeout_at(deadline, http::read(body, bytes_max + PREFIX_BYTES)).await;
@@ -99,7 +112,8 @@ async fn answer(
     }
     let mut reserved = None;
     loop {
-        match service.call(Call::new(path, caller_right, &login, deadline), message.clone()).await? {
+        let call = Call { retry_token: Some(token), ..Call::new(path, caller_right, &login, deadline) };
+        match service.call(call, message.clone()).await? {
             Answer::Whole { message, is_of_write } => {
                 if let Some(timer) = &mut timer {
                     timer.is_write = is_of_write;

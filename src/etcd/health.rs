@@ -1,19 +1,14 @@
 //! etcd's health checks below `/livez` and `/readyz`, and gRPC's `Health/Watch`.
 
-use core::time::Duration;
-
 use raftctl_etcd_protocol::Failure;
 use raftctl_etcd_protocol::messages::{HealthCheckResponse, ServingStatus};
 use raftctl_kv::api::Consistency;
-use raftctl_node::{Page, Reply};
-use tokio::time::{sleep, timeout};
+use raftctl_node::{Condition, Obstacle, Page, Reply};
+use tokio::time::timeout;
 
 use crate::grpc::encode;
 use crate::service::{CALL_TIME_MAX, HEALTH_TIME_MAX, Service};
 use crate::streams::Messages;
-
-/// Interval at which a stream checks whether the node has a leader again.
-const LEADER_CHECK_EVERY: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy)]
 pub enum Check {
@@ -87,9 +82,14 @@ impl Service {
             Check::SerializableRead if self.is_healthy(Consistency::Stale).await => Ok(()),
             Check::SerializableRead => Err("the node answers no reads".to_owned()),
             Check::LinearizableRead => {
-                // This fails at once without a leader, whereas a read would wait for one.
                 passed(self.page(Page::Readiness).await)?;
-                self.position(false).await.map(drop).map_err(|failure| failure.text.into_owned())
+                // Readiness outlasts an election, and a read would wait for a leader.
+                tokio::select! {
+                    read = self.position(false) => read.map(drop).map_err(|failure| failure.text.into_owned()),
+                    () = self.draining.until(|now| now.obstacle.is_some()) => {
+                        Err(format!("the node {}", self.draining.now()))
+                    }
+                }
             }
             Check::NonLearner => {
                 let config = self.reads.view(true, |_, _| self.turn.config(Consistency::Stale)).await;
@@ -102,22 +102,15 @@ impl Service {
     /// Sends the health of the node, and then each change of it. Clients stop using a node that is not serving, so a
     /// short election does not count.
     pub async fn watch_health(&self, messages: &Messages) -> Result<(), Failure> {
-        let mut was_serving = None;
+        let serves = |now: &Condition| now.is_ready() && !now.is_leaderless && now.obstacle != Some(Obstacle::Damage);
+        let mut is_serving = serves(&self.draining.now());
         loop {
-            let is_serving = self.watches.is_serving().await;
-            if was_serving.replace(is_serving) != Some(is_serving) {
-                let status = if is_serving { ServingStatus::Serving } else { ServingStatus::NotServing };
-                if messages.send(Ok(encode(&HealthCheckResponse { status: status as i32 }))).await.is_err() {
-                    return Ok(());
-                }
+            let status = if is_serving { ServingStatus::Serving } else { ServingStatus::NotServing };
+            if messages.send(Ok(encode(&HealthCheckResponse { status: status as i32 }))).await.is_err() {
+                return Ok(());
             }
-            sleep(LEADER_CHECK_EVERY).await;
-            if is_serving {
-                tokio::select! {
-                    () = self.watches.until_leaderless() => {}
-                    () = self.watches.until_refusing() => {}
-                }
-            }
+            is_serving = !is_serving;
+            self.draining.until(|now| serves(now) == is_serving).await;
         }
     }
 

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use hyper::body::Incoming;
-use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
+use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::{Request, Response, StatusCode};
 use raftctl_etcd_protocol::{ANSWER_BYTES_MAX, Code, Failure, METHODS, Shape, to_json, to_message};
 use raftctl_kv::codec::text::json::in_one_line;
@@ -12,6 +12,7 @@ use raftctl_observe::client_meter::Protocol;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
+use crate::draining::Tolerated;
 use crate::grpc::{self, PREFIX_BYTES, REQUEST_BYTES_MAX};
 use crate::http::{self, Body, Connection};
 use crate::limits::ROOM_WAIT_MAX;
@@ -85,19 +86,19 @@ async fn answer(
     let (head, body) = request.into_parts();
     let admission = async { Ok((service.admit(method, caller)?, service.login(method, &head.headers, caller).await?)) };
     let ((caller_right, login), body) = http::admitted(admission, body).await?;
-    let needs_leader = needs_leader(&head.headers);
+    let tolerated = Tolerated::by_json(&head.headers);
     let described = raftctl_etcd_protocol::method(method)?;
     let (request_shape, answer_shape) = ((described.request)(), (described.answer)());
     if let Some(stream) = Stream::of(method) {
         let requests = Requests::of(body, Some(request_shape), new_calls);
-        let body =
-            Body::lines(stream.serve(service, requests, login, needs_leader, (open, metered.take())), answer_shape);
+        let body = Body::lines(stream.serve(service, requests, login, tolerated, (open, metered.take())), answer_shape);
         return Ok(if stream.may_pause() { body } else { body.close_if_unread(progress) });
     }
     let mut timer = service.time_call(Protocol::Json, method);
     let (mut deadline, wait_until) = (Instant::now() + Service::time_max(method), Instant::now() + ROOM_WAIT_MAX);
     let request = read_request(request_shape, body, login.request_bytes_max(JSON_BYTES_MAX));
     let request = timeout_at(deadline, request).await.unwrap_or(Err(Failure::TIMED_OUT))?;
+    service.draining.check_leader(tolerated)?;
     let mut reserved = None;
     loop {
         let call = Call::new(method, caller_right, &login, deadline);
@@ -116,11 +117,6 @@ async fn answer(
         }
         deadline = Instant::now() + Service::time_max(method);
     }
-}
-
-/// Whether a stream must end when the node has no leader. etcd's gateway passes headers with this prefix on to gRPC.
-pub fn needs_leader(headers: &HeaderMap) -> bool {
-    headers.get("grpc-metadata-hasleader").is_some_and(|value| value == "true")
 }
 
 /// Reads a request, and converts it to a gRPC message.

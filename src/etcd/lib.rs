@@ -23,6 +23,7 @@ mod browsers;
 mod calls;
 mod cork;
 mod deletions;
+mod draining;
 mod forwarding;
 mod grpc;
 mod gzip;
@@ -101,9 +102,10 @@ async fn run(setup: EtcdSetup) -> io::Result<()> {
 /// Starts the service with its tasks.
 fn start(setup: &EtcdSetup) -> io::Result<Arc<Service>> {
     let service = Arc::new(Service::start(setup)?);
-    let [watches, leader_watches, renewals] = [(); 3].map(|()| Arc::clone(&service));
+    let [watches, condition, renewals] = [(); 3].map(|()| Arc::clone(&service));
     tokio::spawn(async move { watches.watches.follow().await });
-    tokio::spawn(async move { leader_watches.watches.follow_leader().await });
+    let log = Arc::clone(&setup.log);
+    tokio::spawn(async move { condition.draining.follow(&condition.turn.condition, &log).await });
     tokio::spawn(async move { renewals.send_renewals().await });
     Ok(service)
 }

@@ -17,7 +17,7 @@ use std::time::Instant;
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use hyper::body::Incoming;
 use hyper::service::service_fn;
-use hyper::{Request, Response};
+use hyper::{Request, Response, Version};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
 use raftctl_node::StateHandle;
@@ -26,7 +26,7 @@ use raftctl_transport::connection_threads::ConnectionThreads;
 use raftctl_transport::open_files::is_reserved;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Semaphore;
+use tokio::sync::{Notify, Semaphore};
 use tokio::time::{sleep, timeout};
 
 use crate::access::Caller;
@@ -168,7 +168,13 @@ async fn serve_http(
     let websocket = websocket::Slot::default();
     let shared = Arc::new(Connection { service, caller, progress, new_calls, wrote_in: 0.into(), websocket });
     let Connection { service, caller, progress, .. } = &*shared;
-    let respond = service_fn(|request| respond(Arc::clone(&shared), request));
+    let uses_http2 = Notify::new();
+    let respond = service_fn(|request: Request<Incoming>| {
+        if request.version() == Version::HTTP_2 {
+            uses_http2.notify_one();
+        }
+        respond(Arc::clone(&shared), request)
+    });
     let mut connection = pin!(builder.serve_connection_with_upgrades(TokioIo::new(stream.clone()), respond));
     let (is_stopping, is_noted) = (AtomicBool::new(false), AtomicBool::new(false));
     let note_unreadable = || {
@@ -183,7 +189,7 @@ async fn serve_http(
         }
     };
     let stopping = async {
-        turn.stopping().await;
+        until_shutdown(service, &mut turn, &uses_http2).await;
         is_stopping.store(true, Ordering::Relaxed);
         core::future::pending::<()>().await;
     };
@@ -214,6 +220,19 @@ async fn serve_http(
         biased;
         _ = reasons_to_end.next() => {}
         () = finish(&stream, &shared.websocket) => {}
+    }
+}
+
+/// Completes when the client must make its next calls elsewhere. HTTP/1.1 has no GOAWAY, and closing its connection could
+/// fail a request. So only a stopping node does that.
+async fn until_shutdown(service: &Service, turn: &mut StateHandle, uses_http2: &Notify) {
+    let goaway = async {
+        uses_http2.notified().await;
+        service.draining.until_goaway().await;
+    };
+    tokio::select! {
+        () = turn.stopping() => {}
+        () = goaway => {}
     }
 }
 

@@ -6,7 +6,7 @@ use core::time::Duration;
 
 use raftctl_etcd_protocol::Failure;
 use raftctl_kv::api::Consistency;
-use raftctl_node::{StateQueryError, View};
+use raftctl_node::{StateHandle, StateQueryError, View};
 use raftctl_raft::Index;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -21,13 +21,17 @@ const LEADER_WAIT_MAX: Duration = Duration::from_secs(7);
 pub const OWN_WRITE_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// See the top of this file.
-#[derive(Default)]
 pub struct Reads {
+    turn: StateHandle,
     written: AtomicU64,
     users_changed: AtomicU64,
 }
 
 impl Reads {
+    pub fn new(turn: StateHandle) -> Reads {
+        Reads { turn, written: AtomicU64::new(0), users_changed: AtomicU64::new(0) }
+    }
+
     /// Notes a write before it is acknowledged to a client.
     pub fn note_written(&self, revision: Index) {
         self.written.fetch_max(revision.0, Ordering::Relaxed);
@@ -62,7 +66,9 @@ impl Reads {
         F: Future<Output = Result<View<T>, StateQueryError>>,
     {
         if is_serializable {
-            return match timeout(OWN_WRITE_WAIT_MAX, read(Consistency::Stale, self.written())).await {
+            // A node that applies nothing would wait in vain.
+            let written = if self.turn.condition.get().obstacle.is_some() { Index(0) } else { self.written() };
+            return match timeout(OWN_WRITE_WAIT_MAX, read(Consistency::Stale, written)).await {
                 Ok(Ok(view)) => Ok(view),
                 _ => read(Consistency::Stale, Index(0)).await.map_err(failure),
             };
@@ -81,7 +87,7 @@ impl Reads {
 fn pause_after(error: StateQueryError, waited: Duration) -> Option<Duration> {
     let pause = match error {
         StateQueryError::LeaderChanges | StateQueryError::Busy => RETRY_AFTER,
-        StateQueryError::NoLeader => LEADERLESS_RETRY_AFTER,
+        StateQueryError::NoLeader | StateQueryError::Damaged => LEADERLESS_RETRY_AFTER,
         _ => return None,
     };
     (waited + pause < LEADER_WAIT_MAX).then_some(pause)
@@ -90,7 +96,7 @@ fn pause_after(error: StateQueryError, waited: Duration) -> Option<Duration> {
 /// The error that a client gets.
 pub fn failure(error: StateQueryError) -> Failure {
     match error {
-        StateQueryError::NoLeader | StateQueryError::LeaderChanges => Failure::NO_LEADER,
+        StateQueryError::NoLeader | StateQueryError::LeaderChanges | StateQueryError::Damaged => Failure::NO_LEADER,
         StateQueryError::Busy => Failure::TOO_MANY,
         StateQueryError::Stopping => Failure::STOPPED,
         _ => Failure::TIMED_OUT,

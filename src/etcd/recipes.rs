@@ -131,12 +131,14 @@ impl Service {
 
     /// The first step of a call that waits for other clients. Returns the caller's lease, or a new one if it has none.
     async fn begin_waiting(&self, call: Call<'_>, lease: i64) -> Result<LeaseId, Failure> {
-        if self.check_leader().await.is_err() {
-            // If no leader comes soon, the call fails here, and there is no key to remove later.
+        if self.draining.now().obstacle.is_some() {
+            // Unless the node recovers soon, the call fails here, and there is no key to remove later.
             self.position(false).await?;
         }
         let (login, deadline) = (call.login, Instant::now() + CALL_TIME_MAX);
         self.await_rights(login, deadline).await?;
+        // The next steps go on in a task of their own.
+        call.keep();
         if lease != 0 {
             return Ok(LeaseId(lease));
         }

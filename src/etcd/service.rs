@@ -34,6 +34,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::access::{Access, Caller};
 use crate::backups::BACKUPS_MAX;
+use crate::draining::{Draining, RetryToken};
 use crate::grpc::{Parts, decode, encode, encode_parts, send_lazily, send_parts};
 use crate::leases::Renewals;
 use crate::limits::{AnswerMemory, Limits};
@@ -77,11 +78,20 @@ pub struct Call<'a> {
     pub login: &'a Login,
     /// Whether `await_rights` has passed for the request from which this call stems.
     pub has_current_rights: bool,
+    /// None if the call is never refused with `Failure::RETRY`.
+    pub retry_token: Option<&'a RetryToken>,
 }
 
 impl<'a> Call<'a> {
     pub fn new(path: &'a str, right: Right, login: &'a Login, deadline: Instant) -> Call<'a> {
-        Call { path, deadline, right, login, has_current_rights: false }
+        Call { path, deadline, right, login, has_current_rights: false, retry_token: None }
+    }
+
+    /// From now on, this node finishes the call: it may have an effect, or it no longer waits for other nodes.
+    pub fn keep(self) {
+        if let Some(token) = self.retry_token {
+            token.take();
+        }
     }
 
     /// A call that this node makes for a program, as a part of another one.
@@ -111,6 +121,7 @@ pub struct Service {
     cluster_id: u64,
     pub node: NodeId,
     pub turn: StateHandle,
+    pub draining: Draining,
     pub reads: Reads,
     pub writes: Writes,
     pub watches: Watches,
@@ -140,11 +151,13 @@ impl Service {
     /// # Errors
     /// As `Writes::start`.
     pub fn start(setup: &EtcdSetup) -> io::Result<Service> {
+        let condition = setup.turn.condition.clone();
         Ok(Service {
             cluster_id: setup.cluster.for_etcd(),
             node: setup.node,
             turn: setup.turn.clone(),
-            reads: Reads::default(),
+            draining: Draining::new(move || condition.get()),
+            reads: Reads::new(setup.turn.clone()),
             writes: Writes::start(setup)?,
             watches: Watches::new(setup.turn.clone(), setup.principals.users()),
             renewals: Renewals::new(),
@@ -232,6 +245,10 @@ impl Service {
         if let Some(method) = call.path.strip_prefix("etcdserverpb.Auth/") {
             return self.call_auth(call, method, request).await;
         }
+        if call.path.starts_with("etcdserverpb.Maintenance/") || call.path.starts_with("grpc.health.") {
+            // These concern this very node.
+            call.keep();
+        }
         if let Some(needed) = needed_user(call.path) {
             self.check_user(needed, call.login).await?;
         }
@@ -285,7 +302,7 @@ impl Service {
 
     async fn range_of_many(&self, call: Call<'_>, query: RangeQuery) -> Result<Answer, Failure> {
         let pass = call.login.turn(Work::QUERY.stale_if(query.is_serializable)).await;
-        let view = self.state_with(call.login, query.query.revision, query.is_serializable).await?;
+        let view = self.state_with(call, query.query.revision, query.is_serializable).await?;
         let View { content, etcd_revision, term, users, .. } = view;
         permit_read(users.as_ref(), call.login, &query.query.keys)?;
         let header = self.header(etcd_revision, term);
@@ -310,7 +327,7 @@ impl Service {
     async fn range_stream(&self, call: Call<'_>, request: Result<RangeRequest, Failure>) -> Result<Answer, Failure> {
         let query = RangeQuery::of_stream(request?)?;
         let _pass = call.login.turn(Work::QUERY.stale_if(query.is_serializable)).await;
-        let view = self.state_with(call.login, query.query.revision, query.is_serializable).await?;
+        let view = self.state_with(call, query.query.revision, query.is_serializable).await?;
         let View { content, etcd_revision, term, users, .. } = view;
         permit_read(users.as_ref(), call.login, &query.query.keys)?;
         let header = self.header(etcd_revision, term);
@@ -354,7 +371,7 @@ impl Service {
         let query = TxnQuery::of(&request?)?;
         if query.is_read() {
             let pass = call.login.turn(Work::SCAN.stale_if(query.is_serializable)).await;
-            let view = self.state_with(call.login, query.newest_revision(), query.is_serializable).await?;
+            let view = self.state_with(call, query.newest_revision(), query.is_serializable).await?;
             let View { content, etcd_revision, term, users, .. } = view;
             for part in query.txn.parts() {
                 permit_read(users.as_ref(), call.login, &part.keys())?;
@@ -402,13 +419,14 @@ impl Service {
     /// member: its software transactions read this node's own state at a revision that another member has named.
     async fn state_with(
         &self,
-        login: &Login,
+        call: Call<'_>,
         revision: u64,
         is_serializable: bool,
     ) -> Result<View<Arc<StateMachine>>, Failure> {
-        let state = |consistency, at_least| self.turn.state_for(login.connection(), consistency, at_least);
+        let state = |consistency, at_least| self.turn.state_for(call.login.connection(), consistency, at_least);
         let view = self.reads.view(is_serializable, state).await?;
         if !is_serializable || revision <= view.etcd_revision {
+            call.keep();
             return Ok(view);
         }
         drop(view);
@@ -527,6 +545,7 @@ impl Service {
             }
             let turn = timeout_at(call.deadline, call.login.turn(Work::write(command.len())));
             let pass = turn.await.map_err(|_| Failure::TOO_MANY)?;
+            call.keep();
             let written = self.writes.write(command.freeze(), call.login, pass, call.deadline.into_std()).await?;
             self.reads.note_written(written.revision);
             match refused_user(&written.outcome) {
@@ -604,14 +623,6 @@ impl Service {
     pub async fn is_healthy(&self, consistency: Consistency) -> bool {
         let position = self.turn.position(consistency, Index(0));
         matches!(timeout(HEALTH_TIME_MAX, position).await, Ok(Ok(_)))
-    }
-
-    /// # Errors
-    /// This node has known no leader for some time.
-    pub async fn check_leader(&self) -> Result<(), Failure> {
-        let Ok(view) = self.turn.position(Consistency::Stale, Index(0)).await else { return Ok(()) };
-        self.watches.note_leader(view.is_leaderless);
-        if view.is_leaderless { Err(Failure::NO_LEADER) } else { Ok(()) }
     }
 
     /// The answer of the port for health checks.

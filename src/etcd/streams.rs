@@ -8,6 +8,7 @@ use raftctl_etcd_protocol::{Failure, NeededUser};
 use raftctl_observe::MeteredCall;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
+use crate::draining::Tolerated;
 use crate::grpc::end_call;
 use crate::logins::Login;
 use crate::requests::{Overflow, Requests};
@@ -51,17 +52,15 @@ impl Stream {
         service: &Arc<Service>,
         (requests, mut overflow): (Requests, Overflow),
         login: Login,
-        needs_leader: bool,
+        tolerated: Tolerated,
         (open, metered): (OwnedSemaphorePermit, Option<MeteredCall>),
     ) -> mpsc::Receiver<Result<Bytes, Failure>> {
         let (messages, sent) = mpsc::channel(1);
         let service = Arc::clone(service);
         tokio::spawn(async move {
             let mut turn = service.turn.clone();
-            // A stream of the health reports that itself.
-            let needs_keys = !matches!(self, Stream::Health);
             let end = {
-                let mut answer = pin!(async {
+                let answer = pin!(async {
                     match self {
                         Stream::Watch => OpenStream::of(&service, &login).run(requests, &login, &messages).await,
                         Stream::KeepAlive => service.keep_alive(requests, &login, &messages).await,
@@ -75,18 +74,8 @@ impl Stream {
                         }
                     }
                 });
-                let run = async {
-                    if needs_leader {
-                        service.check_leader().await?;
-                    }
-                    tokio::select! {
-                        end = answer.as_mut() => end,
-                        () = service.watches.until_leaderless(), if needs_leader => Err(Failure::NO_LEADER),
-                        () = service.watches.until_refusing(), if needs_keys => Err(Failure::STOPPED),
-                    }
-                };
                 tokio::select! {
-                    end = run => end,
+                    end = service.draining.or_end(self, tolerated, answer) => end,
                     Ok(full) = &mut overflow => Err(full),
                     () = messages.closed() => return,
                     () = turn.stopping() => Err(Failure::STOPPED),

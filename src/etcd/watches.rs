@@ -35,11 +35,6 @@ use crate::users::permit_read;
 /// Interval at which watches without events get their revision, if their clients have requested that.
 const PROGRESS_EVERY: Duration = Duration::from_secs(30);
 
-/// Interval between checks for a leader, for streams that end without one.
-const LEADER_CHECK_EVERY: Duration = Duration::from_millis(500);
-/// Time for which streams wait while their node repairs its state. Then their clients must try another node.
-const REFUSAL_MAX: Duration = Duration::from_secs(3);
-
 /// Interval at which copies of earlier states are freed.
 const FORGET_PAST_EVERY: Duration = Duration::from_millis(500);
 
@@ -56,23 +51,8 @@ pub struct Watches {
     hub: Mutex<Hub>,
     /// Notified when there may be a first watch.
     first_watch: Notify,
-    /// Whether there has been no leader for some time. Its receivers are the streams that need a leader.
-    is_leaderless: watch::Sender<bool>,
-    is_refusing: watch::Sender<bool>,
-    /// Notified when such a stream may be the first one.
-    first_listener: Notify,
     /// Counts the node's own watches, which share their places as one identity.
     own_load: Arc<LoadCounter>,
-}
-
-/// What a stale read shows about the node.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Condition {
-    Serving,
-    Busy,
-    Leaderless,
-    Refusing,
-    Stopping,
 }
 
 struct Hub {
@@ -85,17 +65,7 @@ impl Watches {
     pub fn new(turn: StateHandle, users: watch::Receiver<Option<Arc<Users>>>) -> Watches {
         let watchers = Watchers::new(WatchLimits::default(), Rules::sound());
         let hub = Hub { watchers, streams: BTreeMap::new() };
-        let (is_leaderless, _) = watch::channel(false);
-        Watches {
-            turn,
-            users,
-            hub: Mutex::new(hub),
-            first_watch: Notify::new(),
-            is_leaderless,
-            is_refusing: watch::Sender::new(false),
-            first_listener: Notify::new(),
-            own_load: Arc::default(),
-        }
+        Watches { turn, users, hub: Mutex::new(hub), first_watch: Notify::new(), own_load: Arc::default() }
     }
 
     /// Follows the applied entries while there are watches, until the node stops.
@@ -128,48 +98,13 @@ impl Watches {
     }
 
     fn send_progress(&self) {
+        // Clients take a report as a sign that their watch is up to date.
+        if self.turn.condition.get().obstacle.is_some() {
+            return;
+        }
         let mut hub = self.hub();
         let woken = hub.watchers.remind();
         hub.wake(&woken);
-    }
-
-    /// While there are streams, checks that the node has a leader and serves keys, until the node stops.
-    pub async fn follow_leader(&self) {
-        let mut check = interval(LEADER_CHECK_EVERY);
-        check.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut refused_since: Option<tokio::time::Instant> = None;
-        loop {
-            if self.is_leaderless.receiver_count() + self.is_refusing.receiver_count() == 0 && refused_since.is_none() {
-                self.first_listener.notified().await;
-            }
-            check.tick().await;
-            let condition = self.check_node().await;
-            if condition == Condition::Stopping {
-                return;
-            }
-            let is_refused = condition == Condition::Refusing;
-            refused_since = is_refused.then(|| refused_since.unwrap_or_else(tokio::time::Instant::now));
-            let is_refusing = refused_since.is_some_and(|since| since.elapsed() >= REFUSAL_MAX);
-            self.is_refusing.send_if_modified(|known| core::mem::replace(known, is_refusing) != is_refusing);
-        }
-    }
-
-    /// Whether the node has a leader and serves keys now. A busy node counts as serving.
-    pub async fn is_serving(&self) -> bool {
-        matches!(self.check_node().await, Condition::Serving | Condition::Busy)
-    }
-
-    async fn check_node(&self) -> Condition {
-        match self.turn.position(Consistency::Stale, Index(0)).await {
-            Ok(view) => {
-                self.note_leader(view.is_leaderless);
-                if view.is_leaderless { Condition::Leaderless } else { Condition::Serving }
-            }
-            // A stale read needs no leader, so this error means that the node serves no keys.
-            Err(StateQueryError::NoLeader) => Condition::Refusing,
-            Err(StateQueryError::Stopping) => Condition::Stopping,
-            Err(_) => Condition::Busy,
-        }
     }
 
     /// Follows the applied entries up to `at_least`. Returns the users, if programs need one.
@@ -195,27 +130,6 @@ impl Watches {
                 return Ok(users);
             }
         }
-    }
-
-    /// Notes whether there is a leader. Streams that need one end when there has been none for some time.
-    pub fn note_leader(&self, is_leaderless: bool) {
-        self.is_leaderless.send_if_modified(|known| core::mem::replace(known, is_leaderless) != is_leaderless);
-    }
-
-    /// Completes when this node has known no leader for some time.
-    pub async fn until_leaderless(&self) {
-        let mut leaderless = self.is_leaderless.subscribe();
-        self.first_listener.notify_one();
-        // The sender lives as long as the service.
-        let _ = leaderless.wait_for(|is_leaderless| *is_leaderless).await;
-    }
-
-    /// Completes when this node has served no keys for some time, so that a stream would stay silent.
-    pub async fn until_refusing(&self) {
-        let mut refusing = self.is_refusing.subscribe();
-        self.first_listener.notify_one();
-        // The sender lives as long as the service.
-        let _ = refusing.wait_for(|is_refusing| *is_refusing).await;
     }
 
     fn hub(&self) -> MutexGuard<'_, Hub> {

@@ -25,6 +25,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{sleep, timeout};
 use tokio_websockets::{Error, Limits, Message, ServerBuilder, WebSocketStream};
 
+use crate::draining::Tolerated;
 use crate::grpc::REQUEST_BYTES_MAX;
 use crate::http::{Body, Connection};
 use crate::json;
@@ -112,12 +113,12 @@ pub async fn accept(
     let described = raftctl_etcd_protocol::method(method)?;
     let (requests, arrived) = Requests::new(Some((described.request)()));
     let (overflow, failure) = oneshot::channel();
-    let needs_leader = json::needs_leader(request.headers());
+    let tolerated = Tolerated::by_json(request.headers());
     *websocket.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(WebSocket {
         upgrade: hyper::upgrade::on(request),
         arrived,
         overflow: Some(overflow),
-        answers: stream.serve(service, (requests, failure), login, needs_leader, (open, metered.take())),
+        answers: stream.serve(service, (requests, failure), login, tolerated, (open, metered.take())),
         answer_shape: (described.answer)(),
         _request: progress.begin_request(),
     });

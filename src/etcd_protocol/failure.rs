@@ -88,6 +88,8 @@ impl Failure {
     pub const LOCK_LOST: Failure = Failure::of(Code::Unknown, "mutex: session is expired");
     pub const NOT_ELECTED: Failure = Failure::of(Code::Unknown, "election: not leader");
     pub const NOBODY_ELECTED: Failure = Failure::of(Code::Unknown, "election: no leader");
+    /// After exactly this text, etcd's Go client repeats even a write. So the call must have no effect, now or later.
+    pub const RETRY: Failure = Failure::of(Code::Unavailable, "there is no connection available");
     pub const NO_LEADER_KEY: Failure = Failure::of(Code::Unknown, "\"leader\" field must be provided");
     pub const NO_SPACE: Failure = Failure::of(Code::ResourceExhausted, "etcdserver: mvcc: database space exceeded");
     pub const QUOTA_EXCEEDED: Failure = Failure::of(

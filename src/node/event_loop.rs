@@ -116,6 +116,7 @@ pub struct EventLoop {
     pub memory: MemoryMonitor,
     pub services: Services,
     pub readiness: Readiness,
+    pub(crate) serving: crate::condition::Serving,
     pub counts: Counts,
     pub native_clients: NativeClients,
     pub pacing: Pacing,
@@ -210,7 +211,7 @@ impl EventLoop {
             }
             self.follow_members();
             self.services.principals.note_users(self.replica.machine().needed_users());
-            self.publish_freshness();
+            self.publish_condition();
             if self.is_removed() {
                 return Ended::Removed;
             }
@@ -343,6 +344,7 @@ impl EventLoop {
         [self.replica.next_deadline(), stop, volume, quotas, faults, writes, held, story, self.witness.next_check()]
             .into_iter()
             .flatten()
+            .chain(self.serving.next_check)
             .min()
     }
 
@@ -378,6 +380,7 @@ impl EventLoop {
         if self.faults.expire(now) {
             self.apply_faults();
         }
+        self.follow_condition(now);
         self.quotas.measure(now, &self.replica);
         for (client, request) in self.pacing.release(now, self.replica.machine().map()) {
             self.replica.step(now, wall, Input::Client { client, request });
@@ -421,7 +424,7 @@ impl EventLoop {
             self.story.note_got(now, self.replica.core(), &message.envelope, is_cut);
         }
         if !is_cut {
-            self.services.state_queries.freshness.take_message(now, &message, &self.replica);
+            self.serving.monitor.take_message(now, &message, &self.replica);
             self.replica.step(now, wall, Input::Peer(message));
         }
     }

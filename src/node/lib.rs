@@ -15,6 +15,7 @@ mod batching;
 mod cert_renewal;
 mod client_rights;
 mod clock;
+mod condition;
 mod contacts;
 mod copies;
 mod cuts;
@@ -67,6 +68,7 @@ mod worker;
 
 pub use backup::{ArchiverReport, ArchiverSetup, FinalState, StartArchiver};
 pub use clock::wall_ms;
+pub use condition::SharedCondition;
 pub use gate::{Gate, Pass};
 pub use http::{Page, Reply};
 pub use last_failure::fatal_entry_problem;
@@ -80,5 +82,6 @@ pub use services::{EtcdSetup, Running, ServeEtcd};
 pub use start::{Finished, NodeError, NodeOptions, SecretFingerprint, Supervision, run, run_until, run_with_etcd};
 pub use state_queries::{Changes, NO_CONNECTION, StateHandle, StateQueryError, View};
 
+pub use raftctl_replica::serving::{Condition, Obstacle};
 pub use raftctl_replica::shares::Work;
 pub use raftctl_transport::open_files::{limit_for_children, raise_limit};

@@ -65,11 +65,11 @@ impl Counts {
     }
 }
 
-/// Whether this node has applied everything that was committed when it started. A linearizable read proves this: it is
+/// Whether this node has caught up since it started, or was last unable to serve. A linearizable read proves this: it is
 /// answered once the node has applied everything that was committed when the read was sent (R93).
 #[derive(Debug, Default)]
 pub struct Readiness {
-    has_caught_up: bool,
+    pub(crate) has_caught_up: bool,
     /// Whether such a read is in progress.
     is_reading: bool,
     /// Requests that wait for the result of the read.
@@ -85,8 +85,9 @@ impl EventLoop {
             Page::Integrity => self.failed_probe(now, Gate::Integrity).unwrap_or_else(|| good("no damage is known")),
             Page::Readiness => match self.failed_probe(now, Gate::Readiness) {
                 Some(reply) => reply,
+                None if self.readiness.has_caught_up && self.condition().is_ready() => good("ready"),
                 None if self.replica.core().recent_leader(now).is_none() => bad("no leader is known"),
-                None if self.readiness.has_caught_up => good("ready"),
+                None if !self.condition().is_ready() => bad(&format!("the node {}", self.condition())),
                 None => {
                     self.readiness.waiting.retain(|waiting| !waiting.answer.is_closed());
                     self.readiness.waiting.push(request);
@@ -227,6 +228,7 @@ impl EventLoop {
             .chain(name.and_then(|name| self.earlier_crash.problem(name)));
         let peers = peers.chain(self.members_with_other_history()).chain(self.former_nodes(name));
         let peers = peers.chain(self.retired_nodes(name)).chain(self.old_volume_problem(name));
+        let peers = peers.chain(name.and_then(|name| self.condition().problem(name)));
         peers.chain(tcp).chain(http).chain(etcd).chain(client).chain(scarce).chain(self.reached_limits(name)).collect()
     }
 

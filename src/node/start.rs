@@ -352,6 +352,7 @@ async fn run_until_stopped(
         oldest_state,
         services,
         readiness: Readiness::default(),
+        serving: Default::default(),
         counts: Counts::default(),
         native_clients: super::native_clients::NativeClients::default(),
         scheduling: super::scheduling::Scheduling::default(),

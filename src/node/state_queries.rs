@@ -5,21 +5,18 @@
 //! nor sorting delays the event loop. A copy is cheap, and all requests of one turn share it. They also share the read
 //! round that makes them linearizable (R95).
 
-use core::time::Duration;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use raftctl_kv::api::{Answer, Consistency, NodeStatus, Query, Refused, Request, RequestBody};
 use raftctl_kv::state_machine::{Change, Entry, EtcdRevisions, History, KeyRevisions, StateMachine, Users};
 use raftctl_raft::{Config, Index, NodeId, Term, Time};
-use raftctl_replica::serving::Freshness;
 use raftctl_replica::{Input, SharedRead};
-use raftctl_system::clock::since_boot;
 use raftctl_system::threads::Threads;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::clock::wall_ms;
+use crate::condition::SharedCondition;
 use crate::event_loop::EventLoop;
 use crate::http::{Page, PageRequest, Reply};
 use crate::report::OWN;
@@ -34,9 +31,6 @@ const CHANGES_MAX: usize = 4_096;
 /// Number of later changes above which another thread makes the list: one revision may have millions.
 const COPIED_MAX: usize = 100_000;
 
-/// Time without a leader after which queries fail with `NoLeader` instead of `LeaderChanges`.
-const LEADERLESS_MAX: Duration = Duration::from_secs(2);
-
 /// Number of the connection of queries that belong to no particular client.
 pub const NO_CONNECTION: u64 = 0;
 
@@ -46,8 +40,7 @@ pub struct StateHandle {
     state_queries: mpsc::Sender<StateQuery>,
     page_requests: mpsc::Sender<PageRequest>,
     is_stopping: watch::Receiver<bool>,
-    /// Counted from the boot. Unlike a flag, it also expires while the event loop stalls.
-    current_until_ms: Arc<AtomicU64>,
+    pub condition: SharedCondition,
 }
 
 /// Result of a query.
@@ -59,8 +52,6 @@ pub struct View<T> {
     /// The revision of this state for clients written for etcd.
     pub etcd_revision: u64,
     pub term: Term,
-    /// Whether the node has known no leader for some time.
-    pub is_leaderless: bool,
     /// The index up to which the user's program has got all calls.
     pub program_calls_given_up_to: Index,
     /// The users of the etcd API as of `at`, if programs written for etcd need to be one.
@@ -87,6 +78,9 @@ pub struct Changes {
 pub enum StateQueryError {
     #[error("this node has had no leader for some time")]
     NoLeader,
+    /// The node refuses reads until it has a better state.
+    #[error("the state of this node is damaged or outdated")]
+    Damaged,
     /// Trying again may help.
     #[error("the leader is changing")]
     LeaderChanges,
@@ -245,11 +239,6 @@ impl StateHandle {
         super::http::request_page(page, &self.page_requests).await
     }
 
-    /// Whether the rights of clients that the node enforces are at most an election timeout old.
-    pub fn has_current_rights(&self) -> bool {
-        since_boot() < Duration::from_millis(self.current_until_ms.load(Ordering::Relaxed))
-    }
-
     /// Completes when the node begins to stop. The node then hands leadership over, and still answers for a moment.
     pub async fn stopping(&mut self) {
         // An error means that the event loop has ended already.
@@ -291,10 +280,7 @@ pub struct PendingQueries {
     waiting: BTreeMap<u64, Vec<StateQuery>>,
     waiting_count: usize,
     last_read: u64,
-    leaderless_since: Option<Time>,
-    pub(crate) freshness: Freshness,
     is_stopping: watch::Sender<bool>,
-    current_until_ms: Arc<AtomicU64>,
 }
 
 impl PendingQueries {
@@ -303,51 +289,25 @@ impl PendingQueries {
         let (state_queries, arriving) = mpsc::channel(STATE_QUERIES_MAX);
         let (sender, is_stopping) = watch::channel(false);
         let waiting = BTreeMap::new();
-        let current_until_ms = Arc::default();
-        let own = PendingQueries {
-            arriving,
-            waiting,
-            waiting_count: 0,
-            last_read: 0,
-            leaderless_since: None,
-            freshness: Freshness::default(),
-            is_stopping: sender,
-            current_until_ms: Arc::clone(&current_until_ms),
-        };
-        (StateHandle { state_queries, page_requests, is_stopping, current_until_ms }, own)
+        let own = PendingQueries { arriving, waiting, waiting_count: 0, last_read: 0, is_stopping: sender };
+        (StateHandle { state_queries, page_requests, is_stopping, condition: SharedCondition::default() }, own)
     }
 
     /// Reports to other threads that this node is about to stop.
     pub fn report_stopping(&self) {
         self.is_stopping.send_replace(true);
     }
-
-    fn is_leaderless(&self, now: Time) -> bool {
-        self.leaderless_since.is_some_and(|since| now.since(since) >= LEADERLESS_MAX)
-    }
 }
 
 impl EventLoop {
-    /// Tells other threads for how long they may forward writes.
-    pub(crate) fn publish_freshness(&mut self) {
-        let queries = &mut self.services.state_queries;
-        queries.freshness.end_turn(self.clock.now(), &self.replica);
-        let until = self.clock.since_boot_at(queries.freshness.forwards_until(&self.replica));
-        queries.current_until_ms.store(until.as_millis() as u64, Ordering::Relaxed);
-    }
-
     /// Answers the queries that have arrived, or lets them wait for the leader's confirmation. All queries of one turn
     /// with the same demands share one read.
     pub(crate) fn take_state_queries(&mut self, first: Option<StateQuery>) {
-        let now = self.clock.now();
-        self.services.state_queries.leaderless_since = match self.replica.core().recent_leader(now) {
-            Some(_) => None,
-            None => self.services.state_queries.leaderless_since.or(Some(now)),
-        };
         let mut next = first.or_else(|| self.services.state_queries.arriving.try_recv().ok());
         if next.is_none() {
             return;
         }
+        let now = self.clock.now();
         let (applied, shown_to) = (Index(self.replica.machine().applied()), self.replica.shown_to());
         let (mut ready, mut unconfirmed) = (Vec::new(), BTreeMap::<(bool, Index), Vec<StateQuery>>::new());
         for _ in 0..STATE_QUERIES_MAX {
@@ -356,10 +316,8 @@ impl EventLoop {
                 self.services.state_queries.waiting_count += 1;
                 let ask = RequestBody::clone(body);
                 self.wait_for_state(now, vec![query], ask);
-            } else if !matches!(query.kind, QueryKind::Status(_) | QueryKind::Config(_))
-                && (self.old_volume_refusal().is_some() || self.replica.refuses_reads())
-            {
-                query.refuse(StateQueryError::NoLeader);
+            } else if !matches!(query.kind, QueryKind::Status(_) | QueryKind::Config(_)) && self.refuses_reads() {
+                query.refuse(StateQueryError::Damaged);
             } else if !query.is_linearizable && query.needed(shown_to) <= applied {
                 ready.push(query);
             } else if self.services.state_queries.waiting_count >= STATE_QUERIES_MAX {
@@ -407,9 +365,9 @@ impl EventLoop {
         }
         let Answer::Refused(because) = answer else { return self.send_results(now, state_queries) };
         let because = match because {
-            _ if self.replica.refuses_reads() => StateQueryError::NoLeader,
+            _ if self.replica.refuses_reads() => StateQueryError::Damaged,
             Refused::Busy => StateQueryError::Busy,
-            Refused::NotLeader { .. } if self.services.state_queries.is_leaderless(now) => StateQueryError::NoLeader,
+            Refused::NotLeader { .. } if self.condition().is_leaderless => StateQueryError::NoLeader,
             Refused::NotLeader { .. } => StateQueryError::LeaderChanges,
             _ => StateQueryError::TimedOut,
         };
@@ -419,7 +377,7 @@ impl EventLoop {
     fn send_replica_answer(&self, state_queries: Vec<StateQuery>, answer: &Answer) {
         for query in state_queries {
             if let QueryKind::Request(_, sender) = query.kind {
-                drop(sender.send(Ok(self.view(false, answer.clone()))));
+                drop(sender.send(Ok(self.view(answer.clone()))));
             }
         }
     }
@@ -428,7 +386,7 @@ impl EventLoop {
         let machine = self.replica.machine();
         // Open streams must know of withdrawn rights before they get any later change.
         self.services.principals.note_users(machine.needed_users());
-        let view = self.view(self.services.state_queries.is_leaderless(now), ());
+        let view = self.view(());
         let mut shared = None;
         // Sending fails if the thread no longer waits for the result.
         for query in state_queries {
@@ -467,28 +425,20 @@ impl EventLoop {
         }
     }
 
-    fn view<T>(&self, is_leaderless: bool, content: T) -> View<T> {
+    fn view<T>(&self, content: T) -> View<T> {
         let machine = self.replica.machine();
         let (at, etcd_revision) = (Index(machine.applied()), machine.map().etcd_revision());
         let (users, program_calls_given_up_to) =
             (machine.needed_users().cloned(), self.replica.program_calls_given_up_to());
-        View {
-            at,
-            etcd_revision,
-            term: self.replica.core().term(),
-            is_leaderless,
-            program_calls_given_up_to,
-            users,
-            content,
-        }
+        View { at, etcd_revision, term: self.replica.core().term(), program_calls_given_up_to, users, content }
     }
 }
 
 impl<T> View<T> {
     /// The same view with other content.
     fn with<U>(&self, content: U) -> View<U> {
-        let View { at, etcd_revision, term, is_leaderless, program_calls_given_up_to, ref users, .. } = *self;
-        View { at, etcd_revision, term, is_leaderless, program_calls_given_up_to, users: users.clone(), content }
+        let View { at, etcd_revision, term, program_calls_given_up_to, ref users, .. } = *self;
+        View { at, etcd_revision, term, program_calls_given_up_to, users: users.clone(), content }
     }
 }
 

@@ -193,6 +193,11 @@ impl Core {
         self.options.check_quorum && !self.awaits_witness() && !self.breaks(Rule::QuorumContact)
     }
 
+    /// When the disk began with the oldest unfinished write; none while it is idle.
+    pub fn disk_busy_since(&self) -> Option<Time> {
+        self.durability.waiting_since()
+    }
+
     /// When this leader steps down because its disk does not answer (R59): its heartbeats would go on, and keep the
     /// other voters from electing a leader that can write. None when there is no other voter.
     fn stall_deadline(&self) -> Option<Time> {
@@ -204,7 +209,7 @@ impl Core {
     }
 
     /// The latest time such that a quorum, including this leader, has answered then or later (R22).
-    pub(super) fn quorum_contact(&self) -> Option<Time> {
+    pub fn quorum_contact(&self) -> Option<Time> {
         let leading = self.role.leading()?;
         let contact = |id: NodeId| {
             if id == self.id {

@@ -113,6 +113,11 @@ impl Replica {
         self.program.note_wanted(&self.core);
     }
 
+    /// Ends the waiting watches, so that their clients continue at another node.
+    pub fn dismiss_watches(&mut self, because: &str) {
+        self.clients.refuse_watches(because, &mut self.out.answers);
+    }
+
     /// Takes one input. `wall_ms` is the wall clock. Consensus does not depend on it.
     pub fn step(&mut self, now: Time, wall_ms: u64, input: Input) {
         if self.out.has_failed() || self.has_stopped {
@@ -597,7 +602,7 @@ impl Replica {
         (rest, count)
     }
 
-    fn is_waiting_for_long_job(&self) -> bool {
+    pub(crate) fn is_waiting_for_long_job(&self) -> bool {
         self.state.awaits_large_entry() || self.clients.are_watches_behind(self.state.machine())
     }
 

@@ -67,21 +67,18 @@ async fn send_events(
     if answer.send(result).is_err() || !has_begun {
         return Ok(());
     }
+    // The client should then continue at another node.
+    let is_silent = service.draining.until(|now| now.is_leaderless || now.is_lasting);
     tokio::select! {
         biased;
         end = send_changes(&stream, first, messages) => end,
-        () = until_leaderless(service) => {
+        () = is_silent => {
+            let now = service.draining.now();
+            let because = if now.is_leaderless { "knows no leader".to_owned() } else { now.to_string() };
             // The client may have gone already.
-            let _ = messages.send(Ok(Bytes::from_static(b": this node knows no leader\n\n"))).await;
+            let _ = messages.send(Ok(format!(": this node {because}\n\n").into())).await;
             Ok(())
         }
-    }
-}
-
-/// Completes when this node may be cut off, so that the client should continue at another one.
-async fn until_leaderless(service: &Service) {
-    if service.check_leader().await.is_ok() {
-        service.watches.until_leaderless().await;
     }
 }
 

@@ -32,6 +32,7 @@ use raftctl_raft::Index;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
 
+use crate::draining::Tolerated;
 use crate::grpc::REQUEST_BYTES_MAX;
 use crate::http::{self, Body, Connection};
 use crate::json;
@@ -338,9 +339,8 @@ impl KeyRequest<'_> {
         });
         let seen = seen.transpose()?;
         // A browser reconnects after a stream that ends, but never after an error.
-        if self.headers.get(ACCEPT).is_none_or(|kind| kind != "text/event-stream") {
-            self.service.check_leader().await?;
-        }
+        let no_leader = self.headers.get(ACCEPT).is_none_or(|kind| kind != "text/event-stream");
+        self.service.draining.check_leader(Tolerated { no_leader, retry: false })?;
         permit_read(self.service.position(true).await?.users.as_ref(), &self.login, &keys)?;
         events::begin(self.service, self.login.clone(), keys, seen.map(|seen| seen.saturating_add(1)).or(from)).await
     }

@@ -99,6 +99,10 @@ impl Clients {
         self.watches.settle(now, core.recent_leader(now).is_some(), is_stopping, answers);
     }
 
+    pub(crate) fn refuse_watches(&mut self, because: &str, answers: &mut Answers) {
+        self.watches.refuse_all(because, answers);
+    }
+
     /// When the next read or watch has waited long enough.
     pub(crate) fn next_deadline(&self) -> Option<Time> {
         let round = self.reads.has_without_round().then(|| self.read_batching.due());

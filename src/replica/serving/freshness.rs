@@ -19,7 +19,7 @@ const SAMPLES_MAX: usize = 128;
 const BACKLOG_TIME: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Default)]
-pub struct Freshness {
+pub(super) struct Freshness {
     /// Commit indexes that the leader has announced and this node has not applied, with the times of their arrival.
     unapplied: VecDeque<(Index, Time)>,
     /// The configuration and the version of the users that the leader has named last, until this node has them.
@@ -32,7 +32,7 @@ pub struct Freshness {
 
 impl Freshness {
     /// Call this before the replica gets the message.
-    pub fn take_message(&mut self, now: Time, message: &PeerMessage, replica: &Replica) {
+    pub(super) fn take_message(&mut self, now: Time, message: &PeerMessage, replica: &Replica) {
         let Message::Heartbeat(heartbeat) = &message.envelope.message else { return };
         if message.envelope.term < replica.core().term() || message.note == Some(LeaderNote::NoReplies) {
             return;
@@ -56,7 +56,7 @@ impl Freshness {
     }
 
     /// Call this at the end of each turn, once the node enforces the rights that the replica has.
-    pub fn end_turn(&mut self, now: Time, replica: &Replica) {
+    pub(super) fn end_turn(&mut self, now: Time, replica: &Replica) {
         let has_rights = |config, users| replica.core().commit() >= config && users_version(replica) >= users;
         if let Some((.., at)) = self.awaited_rights.take_if(|(config, users, _)| has_rights(*config, *users)) {
             self.rights_at = self.rights_at.max(Some(at));
@@ -76,8 +76,23 @@ impl Freshness {
     }
 
     /// The node may forward writes before this time. Later, each write needs a read that the leader confirms.
-    pub fn forwards_until(&self, replica: &Replica) -> Time {
+    pub(super) fn forwards_until(&self, replica: &Replica) -> Time {
         self.rights_at.map_or(Time::default(), |at| at + election_timeout(replica))
+    }
+
+    /// When the last heartbeat came from a leader that also hears this node.
+    pub(super) fn heartbeat_at(&self) -> Option<Time> {
+        self.heartbeat_at
+    }
+
+    /// When the leader announced the oldest entry that this node has not applied; none if it has applied all.
+    pub(super) fn lagging_since(&self) -> Option<Time> {
+        self.unapplied.front().map(|(_, at)| *at)
+    }
+
+    /// Whether the leader has named rights that this node does not have.
+    pub(super) fn lacks_rights(&self) -> bool {
+        self.awaited_rights.is_some()
     }
 }
 

@@ -1,7 +1,9 @@
 //! Decides whether a node may serve a client. The node feeds these rules, and so does a seeded model.
 
+mod condition;
 mod freshness;
 #[cfg(test)]
 mod model;
 
-pub use freshness::{Freshness, add_note};
+pub use condition::{Condition, Monitor, Observations, Obstacle};
+pub use freshness::add_note;

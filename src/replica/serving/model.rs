@@ -10,7 +10,7 @@ use raftctl_kv::codec::{PeerMessage, Settings};
 use raftctl_kv::state_machine::{StoreRequest, UserChange};
 use raftctl_raft::{Config, ENTRY_VERSION_NEWEST, Index, Message, NodeId, Revoked, Time, TrustChange};
 
-use super::{Freshness, add_note};
+use super::{Condition, Monitor, Observations, Obstacle, add_note};
 use crate::testing::{ELECTION_TIMEOUT, SeededRng, World, member};
 use crate::{Input, Limits, Replica};
 
@@ -18,12 +18,13 @@ const STEP: Duration = Duration::from_millis(10);
 
 #[derive(Default)]
 struct Process {
-    rules: Freshness,
-    forwards_until: Time,
+    monitor: Monitor,
+    observations: Observations,
     /// Version 0.5.0 neither sends nor gets notes.
     is_old: bool,
-    /// The commit index for which the rule of that version waits.
+    /// The commit index for which the rule of that version waits, and the result of that rule.
     announced: Option<(Index, Time)>,
+    forwards_until: Time,
     is_paused: bool,
     gets_no_entries: bool,
     inbox: Vec<PeerMessage>,
@@ -53,7 +54,16 @@ impl Model {
     }
 
     fn forwards(&self, id: u64) -> bool {
-        self.world.now < self.processes[&id].forwards_until
+        let (now, process) = (self.world.now, &self.processes[&id]);
+        if process.is_old { now < process.forwards_until } else { process.observations.has_current_rights(now) }
+    }
+
+    fn condition(&self, id: u64) -> Condition {
+        self.processes[&id].observations.condition(self.world.now)
+    }
+
+    fn assert_all_serve(&self) {
+        self.processes.keys().for_each(|id| assert_eq!(self.condition(*id), Condition::default(), "node {id}"));
     }
 
     /// Sends a request to each node that believes that it leads.
@@ -105,17 +115,15 @@ impl Model {
             {
                 process.announced.get_or_insert((beat.commit, now));
             }
-            process.rules.take_message(now, &message, world.replica(id));
+            process.monitor.take_message(now, &message, world.replica(id));
             world.deliver(message);
         }
         world.step(id, Input::Tick);
         world.turn(id);
         let (replica, is_old) = (&*world.replica(id), process.is_old);
-        process.rules.end_turn(now, replica);
+        process.observations = process.monitor.end_turn(now, replica, false);
         let applied = process.announced.take_if(|(commit, _)| commit.0 <= replica.machine().applied());
-        if !is_old {
-            process.forwards_until = process.rules.forwards_until(replica);
-        } else if let Some(at) = replica.is_leader().then_some(now).or(applied.map(|(_, at)| at)) {
+        if let Some(at) = replica.is_leader().then_some(now).or(applied.map(|(_, at)| at)) {
             process.forwards_until = at + ELECTION_TIMEOUT;
         }
         for mut message in core::mem::take(&mut world.network) {
@@ -202,6 +210,9 @@ fn no_node_forwards_for_a_client_whose_revocation_it_has_confirmed_or_that_is_tw
                 }
             }
         }
+        model.heal();
+        model.run(5_000);
+        model.assert_all_serve();
         revocations += committed.len();
     }
     assert!(revocations > 500 && forwarded_while_lagging > 500, "{revocations}, {forwarded_while_lagging}");
@@ -216,9 +227,14 @@ fn a_follower_with_a_full_disk_forwards_until_the_rights_change() {
             model.run(50);
             assert!(model.forwards(follower));
         }
+        let condition = model.condition(follower);
+        assert_eq!((condition.obstacle, condition.stops_writes), (Some(Obstacle::NoProgress), false));
         model.change_rights(of_users);
         model.run(600);
         assert!(!model.forwards(follower));
+        model.run(600);
+        let condition = model.condition(follower);
+        assert_eq!((condition.obstacle, condition.stops_writes), (Some(Obstacle::OldRights), true));
         model.heal();
         model.run(1_500);
         assert!(model.forwards(follower));
@@ -234,4 +250,53 @@ fn under_an_older_leader_a_follower_forwards_only_while_it_keeps_up() {
     model.process(follower).gets_no_entries = true;
     model.run(700);
     assert!(!model.forwards(follower));
+}
+
+#[test]
+fn a_sick_node_sends_its_clients_away_before_it_fails_its_readiness_and_the_others_stay_ready() {
+    type Fault = fn(&mut Model, u64);
+    let faults: [(Fault, Obstacle, u64); 4] = [
+        (|model, id| model.world.cut_off(id), Obstacle::NoLeader, 1_100),
+        (|model, id| model.process(id).is_paused = true, Obstacle::NoLeader, 1_100),
+        (|model, id| model.world.node(id).is_disk_slow = true, Obstacle::FrozenDisk, 1_100),
+        (|model, id| model.world.cuts.extend((1..=3).map(|to| (NodeId(id), NodeId(to)))), Obstacle::NoLeader, 2_100),
+    ];
+    for ((fault, obstacle, within_ms), is_leader) in faults.into_iter().flat_map(|one| [(one, false), (one, true)]) {
+        let (mut model, leader, follower) = Model::of(3);
+        let sick = if is_leader { leader } else { follower };
+        fault(&mut model, sick);
+        model.run(800);
+        model.assert_all_serve();
+        model.run(within_ms - 800);
+        assert_eq!((model.condition(sick).obstacle, model.condition(sick).is_ready()), (Some(obstacle), true));
+        for _ in 0..40 {
+            model.run(50);
+            assert!((1..=3).all(|id| id == sick || model.condition(id).is_ready()));
+        }
+        assert!(!model.condition(sick).is_ready());
+        model.heal();
+        model.run(1_500);
+        model.assert_all_serve();
+    }
+}
+
+#[test]
+fn nodes_stay_ready_if_all_disks_are_full() {
+    let (mut model, ..) = Model::of(3);
+    (1..=3).for_each(|id| model.world.step(id, Input::DiskLow(true)));
+    model.run(20_000);
+    model.assert_all_serve();
+}
+
+#[test]
+fn a_node_that_advances_too_slowly_is_behind_but_refuses_nothing() {
+    let (mut model, _, follower) = Model::of(3);
+    model.world.node(follower).is_disk_slow = true;
+    for half_seconds in 1..=36 {
+        model.run(500);
+        model.world.finish_writes(follower, 1);
+        assert!(model.forwards(follower) && model.condition(follower).obstacle.is_none());
+        assert!(half_seconds >= 30 || model.condition(follower).is_ready());
+    }
+    assert!(model.condition(follower).is_behind && !model.condition(follower).is_ready());
 }

@@ -75,6 +75,7 @@ pub(super) const POLICIES: &[Policy] = &[
     warning(Code::FileDamaged, &[Check], Own(FILE_DAMAGED)),
     warning(Code::QuotaFull, &[Check], Own(QUOTA_FULL)),
     error(Code::FatalEntry, HEALTH, CoveredBy(&["RaftctlNodeDown", "RaftctlProblem"])),
+    warning(Code::NotServing, &[Check, HelmTest, Healthy, Plan, Readiness], General),
 ];
 
 /// A problem of a later version counts by its severity.

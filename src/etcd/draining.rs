@@ -1,0 +1,245 @@
+//! Sends clients to other nodes while this one cannot serve. `docs/internals/serving.md` has the reasons for each signal.
+//!
+//! Every HTTP/2 connection gets GOAWAY. Only etcd's Go client also has its calls and streams ended, because it repeats
+//! them elsewhere. Other clients would give up their watches, so they wait unless they have required a leader.
+
+use core::sync::atomic::{AtomicBool, Ordering};
+use core::time::Duration;
+
+use hyper::HeaderMap;
+use raftctl_etcd_protocol::Failure;
+use raftctl_node::{Condition, Obstacle, SharedCondition};
+use raftctl_observe::{Level, Log};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use crate::streams::Stream;
+
+/// Shortest life of a refused call and of a connection. Go's client makes 100 attempts, which must outlast an election.
+const REFUSAL_DELAY: Duration = Duration::from_millis(100);
+
+/// Shortest life of a connection during a lasting obstacle. Clients connect again at once, and handshakes are costly.
+const CONNECTION_TIME_MIN: Duration = Duration::from_secs(1);
+
+/// Shortest life of a connection and of a watch at a node that is only behind.
+const BEHIND_TIME_MIN: Duration = Duration::from_secs(5);
+
+/// The errors with which a client can cope, according to the headers of its call.
+#[derive(Clone, Copy)]
+pub struct Tolerated {
+    pub no_leader: bool,
+    /// Whether it repeats the call after `Failure::RETRY`.
+    pub retry: bool,
+}
+
+impl Tolerated {
+    pub fn by_grpc(headers: &HeaderMap) -> Tolerated {
+        // Only etcd's Go client sends its API version. etcd's gRPC proxy uses that client.
+        Tolerated { no_leader: is_set(headers, "hasleader"), retry: headers.contains_key("client-api-version") }
+    }
+
+    /// etcd's gateway passes headers with this prefix on to gRPC.
+    pub fn by_json(headers: &HeaderMap) -> Tolerated {
+        Tolerated { no_leader: is_set(headers, "grpc-metadata-hasleader"), retry: false }
+    }
+}
+
+fn is_set(headers: &HeaderMap, name: &str) -> bool {
+    headers.get(name).is_some_and(|value| value == "true")
+}
+
+/// Decides whether a call is refused with `Failure::RETRY` or carried out. Only the first of the two gets the token.
+#[derive(Default)]
+pub struct RetryToken(AtomicBool);
+
+impl RetryToken {
+    /// Returns whether it was still there. A refusal drops its call at once, so the call need not look at the result.
+    pub fn take(&self) -> bool {
+        !self.0.swap(true, Ordering::Relaxed)
+    }
+}
+
+pub struct Draining {
+    look: Box<dyn Fn() -> Condition + Send + Sync>,
+    /// Wakes the waiting calls when the condition changes.
+    changes: watch::Sender<Condition>,
+}
+
+impl Draining {
+    pub fn new(look: impl Fn() -> Condition + Send + Sync + 'static) -> Draining {
+        Draining { changes: watch::Sender::new(look()), look: Box::new(look) }
+    }
+
+    /// Follows the condition as long as the service runs.
+    pub async fn follow(&self, node: &SharedCondition, log: &Log) {
+        let mut logged = Condition::default().to_string();
+        loop {
+            let now = self.now();
+            if logged != now.to_string() {
+                logged = now.to_string();
+                let action = if now.sends_clients_away() { "sending" } else { "no longer sending" };
+                log.line(Level::Info, &format!("{action} etcd clients away: this node {now}"));
+            }
+            sleep(node.next_check()).await;
+        }
+    }
+
+    /// The present condition. Waiting calls get it too.
+    pub fn now(&self) -> Condition {
+        let now = (self.look)();
+        self.changes.send_if_modified(|known| core::mem::replace(known, now) != now);
+        now
+    }
+
+    pub async fn until(&self, holds: impl Fn(&Condition) -> bool) {
+        let mut changes = self.changes.subscribe();
+        // The node may have recovered since the last look.
+        while changes.wait_for(&holds).await.is_ok() && !holds(&self.now()) {}
+    }
+
+    /// As `until`, but not before `earliest`. It sets no timer at a healthy node.
+    async fn until_after(&self, earliest: Instant, holds: impl Fn(&Condition) -> bool) {
+        self.until(&holds).await;
+        sleep_until(earliest).await;
+        self.until(&holds).await;
+    }
+
+    /// # Errors
+    /// The client requires a leader, and this node has had none for some time.
+    pub fn check_leader(&self, tolerated: Tolerated) -> Result<(), Failure> {
+        if tolerated.no_leader && self.now().is_leaderless { Err(Failure::NO_LEADER) } else { Ok(()) }
+    }
+
+    /// Completes when a connection that has just had its first HTTP/2 request must get GOAWAY.
+    pub async fn until_goaway(&self) {
+        let began = Instant::now();
+        tokio::select! {
+            () = self.until_after(began + REFUSAL_DELAY, |now| now.obstacle.is_some() && !now.is_lasting) => {}
+            () = self.until_after(began + CONNECTION_TIME_MIN, |now| now.obstacle.is_some()) => {}
+            () = self.until_after(began + BEHIND_TIME_MIN, |now| now.is_behind) => {}
+        }
+    }
+
+    /// Runs a call of Go's client, unless the node cannot serve before the call has taken its token.
+    ///
+    /// # Errors
+    /// That of the call, or `Failure::RETRY`. The caller must then drop the call.
+    pub async fn or_retry<T>(
+        &self,
+        token: &RetryToken,
+        call: impl Future<Output = Result<T, Failure>>,
+    ) -> Result<T, Failure> {
+        let earliest = Instant::now() + REFUSAL_DELAY;
+        let refusal = async {
+            self.until_after(earliest, |now| now.obstacle.is_some()).await;
+            token.take()
+        };
+        tokio::select! {
+            biased;
+            result = call => match result {
+                // A damaged node fails some calls instead of holding them.
+                Err(failure) if failure == Failure::NO_LEADER && token.take() => sleep_until(earliest).await,
+                result => return result,
+            },
+            true = refusal => {}
+        }
+        Err(Failure::RETRY)
+    }
+
+    /// Runs a stream until its client must continue elsewhere.
+    ///
+    /// # Errors
+    /// That of the stream, or the one that moves its client.
+    pub async fn or_end(
+        &self,
+        stream: Stream,
+        tolerated: Tolerated,
+        work: impl Future<Output = Result<(), Failure>>,
+    ) -> Result<(), Failure> {
+        let end = |now: &Condition| end_of(stream, tolerated, now);
+        if end(&self.now()) == Some(Failure::RETRY) {
+            sleep(REFUSAL_DELAY).await;
+        }
+        let earliest = Instant::now() + BEHIND_TIME_MIN;
+        let obstacle = async {
+            loop {
+                match end(&self.now()) {
+                    Some(failure) => return failure,
+                    None => self.until(|now| end(now).is_some()).await,
+                }
+            }
+        };
+        let is_movable = tolerated.retry && stream == Stream::Watch;
+        tokio::select! {
+            biased;
+            failure = obstacle => Err(failure),
+            () = self.until_after(earliest, |now| now.is_behind), if is_movable => Err(Failure::RETRY),
+            result = work => result,
+        }
+    }
+}
+
+/// The error with which a stream ends in this condition; none if it goes on.
+fn end_of(stream: Stream, tolerated: Tolerated, now: &Condition) -> Option<Failure> {
+    // Go's client resumes only watches and keep-alives.
+    let (is_silent, is_resumed) = match stream {
+        Stream::Watch => (now.obstacle.is_some(), true),
+        Stream::KeepAlive => (now.stops_writes, true),
+        Stream::Observe => (now.obstacle.is_some(), false),
+        Stream::Backup | Stream::Health => (false, false),
+    };
+    if tolerated.no_leader && now.is_leaderless {
+        Some(Failure::NO_LEADER)
+    } else if tolerated.retry && is_silent && is_resumed {
+        Some(Failure::RETRY)
+    } else if now.is_lasting && now.obstacle == Some(Obstacle::Damage) && stream != Stream::Health {
+        Some(Failure::STOPPED)
+    } else {
+        (tolerated.no_leader && is_silent && now.is_lasting).then_some(Failure::NO_LEADER)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use core::future::pending;
+
+    use tokio::time::timeout;
+
+    use super::*;
+
+    const GO: Tolerated = Tolerated { no_leader: false, retry: true };
+    const OTHER: Tolerated = Tolerated { no_leader: false, retry: false };
+    const STRICT: Tolerated = Tolerated { no_leader: true, retry: false };
+
+    fn cut_off() -> Condition {
+        Condition { obstacle: Some(Obstacle::NoLeader), stops_writes: true, ..Condition::default() }
+    }
+
+    #[test]
+    fn a_stream_ends_only_if_its_client_can_cope_with_that() {
+        let ends = |stream, now| [GO, OTHER, STRICT].map(|client| end_of(stream, client, &now));
+        let leaderless = Condition { is_lasting: true, is_leaderless: true, ..cut_off() };
+        let full = Condition { obstacle: Some(Obstacle::NoProgress), is_lasting: true, ..Condition::default() };
+        for stream in [Stream::Watch, Stream::KeepAlive] {
+            assert_eq!(ends(stream, cut_off()), [Some(Failure::RETRY), None, None]);
+            assert_eq!(ends(stream, leaderless), [Some(Failure::RETRY), None, Some(Failure::NO_LEADER)]);
+        }
+        for stream in [Stream::Observe, Stream::Backup] {
+            assert_eq!(ends(stream, leaderless), [None, None, Some(Failure::NO_LEADER)]);
+        }
+        assert_eq!(ends(Stream::Watch, full), [Some(Failure::RETRY), None, Some(Failure::NO_LEADER)]);
+        assert_eq!(ends(Stream::KeepAlive, full), [None, None, None]);
+    }
+
+    #[tokio::test]
+    async fn a_call_is_refused_after_a_delay_and_never_after_it_has_taken_its_token() {
+        let draining = Draining::new(cut_off);
+        let began = Instant::now();
+        assert_eq!(draining.or_retry::<()>(&RetryToken::default(), pending()).await, Err(Failure::RETRY));
+        assert!(began.elapsed() >= REFUSAL_DELAY);
+        let token = RetryToken::default();
+        token.take();
+        timeout(REFUSAL_DELAY * 2, draining.or_retry::<()>(&token, pending())).await.expect_err("it is held");
+        assert_eq!(draining.or_retry::<()>(&token, async { Err(Failure::NO_LEADER) }).await, Err(Failure::NO_LEADER));
+    }
+}
