@@ -1,5 +1,6 @@
 //! Who may do what: certificates, declared clients, passwords, and the steps after a theft.
 
+mod admission;
 mod declared;
 mod expiry;
 mod renewal;

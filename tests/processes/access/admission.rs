@@ -1,0 +1,151 @@
+//! The answer of a node to each request of the native protocol, from each kind of identity.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use raftctl::api::{
+    Administration, Answer, CertifyRequest, Consistency, CutLinks, Keys, MemberChange, Query, Refused, RequestBody,
+    SettingsChange,
+};
+use raftctl::codec::client::{Question, WireAnswer, WireAsk, WireRequest, encode_query};
+use raftctl::raft::{Index, LogId, NodeId, Settings, SnapshotId};
+use raftctl::state_machine::{Command, Operation, StoreQuery, Update};
+use raftctl::storage::layout::{NodeFile, identity_dir};
+use raftctl::transport::identity::{Authority, SigningRequest, Subject};
+use raftctl::transport::{Dialer, Identity};
+
+use crate::applications::etcd::node_dir;
+use crate::common::{Home, TIMEOUT, assert_recorded, wait_for};
+
+const FILE: &str = "cluster: demo
+nodes: [{name: n1}, {name: n2}, {name: n3}, {name: n4, role: learner}]
+raft: {election_timeout: 5s}
+clients: {backup: {role: reader, backups: true}}";
+
+fn key_requests(key: &str) -> Vec<(String, WireAsk)> {
+    let (consistency, at_least) = (Consistency::Stale, Index(0));
+    let command = raftctl::client::encode(&Update::Command(Command { key: key.into(), operation: Operation::Delete }));
+    let read = |query| WireAsk::Plain(RequestBody::Read { query, consistency, at_least });
+    let watch =
+        |keys| WireAsk::Plain(RequestBody::Watch { keys, after: at_least, previous: false, wait: Duration::ZERO });
+    let sums = Question::new(StoreQuery::Sums { prefix: key.into(), separator: b'/' }, consistency, at_least);
+    let all = [
+        ("write", WireAsk::Plain(RequestBody::Write(command.clone()))),
+        ("traced write", WireAsk::Plain(RequestBody::Traced(command))),
+        ("get", read(Query::Get { key: key.into() })),
+        ("scan", read(Query::Scan { prefix: key.into(), after: None, limit: 1, keys_only: true })),
+        ("watch", watch(Keys::One(key.into()))),
+        ("watch prefix", watch(Keys::Prefix(key.into()))),
+        ("query", WireAsk::Query(encode_query(&sums))),
+    ];
+    all.map(|(name, ask)| (format!("{name} {key}"), ask)).into()
+}
+
+/// At a follower, none of these changes the answer to another one.
+fn requests(sender: &Identity, receiver: NodeId) -> Vec<(String, WireAsk)> {
+    let own_id = if let Subject::Node(id) = sender.subject() { *id } else { receiver };
+    let renewal = sender.facts().renewal(SigningRequest::create().unwrap().der().unwrap());
+    let of_admin = CertifyRequest { subject: "admin/other".to_owned(), ..renewal.clone() };
+    let snapshot = SnapshotId { last: LogId::ZERO, size_bytes: 1, digest: 0 };
+    let administration = [
+        ("config", Administration::Config),
+        ("remove itself", Administration::Change(MemberChange::Remove(own_id))),
+        ("remove another", Administration::Change(MemberChange::Remove(receiver))),
+        ("promote itself", Administration::Change(MemberChange::Promote(own_id))),
+        ("certify itself", Administration::Certify(renewal)),
+        ("certify an admin", Administration::Certify(of_admin)),
+        ("CA key", Administration::AuthorityKey),
+        ("renew", Administration::Renew),
+        ("sign", Administration::Sign(Vec::new())),
+        ("rotate the CA", Administration::Succeed),
+    ];
+    let plain = [
+        ("status", RequestBody::Status),
+        ("metrics", RequestBody::Metrics),
+        ("snapshot", RequestBody::Snapshot { at_least: Index(0) }),
+        ("snapshot part", RequestBody::SnapshotPart { snapshot, offset: 0, length: 1 }),
+        ("transfer", RequestBody::Transfer { to: None }),
+        ("cut", RequestBody::Cut { links: CutLinks::default(), lasts: None }),
+        ("heal", RequestBody::Heal { peers: Vec::new() }),
+    ];
+    let others = [
+        ("settings", WireAsk::ChangeSettings(Box::new(SettingsChange::new(Settings::default(), None)))),
+        ("set witness", WireAsk::SetWitness(String::new())),
+        ("check witness", WireAsk::CheckWitness),
+        ("probe witness", WireAsk::ProbeWitness { address: String::new(), marker: 0 }),
+        ("events", WireAsk::Story(Default::default())),
+        ("faults", WireAsk::InjectFaults(Box::default())),
+        ("read file", WireAsk::ReadFile(Default::default())),
+        ("list clients", WireAsk::ListClients),
+        ("share clients", WireAsk::ShareClients("".into())),
+        ("declare", WireAsk::Declare("".into())),
+        ("keep", WireAsk::Keep("".into())),
+    ];
+    let plain = plain.into_iter().chain(administration.map(|(name, ask)| (name, RequestBody::Administer(ask))));
+    let all = plain.map(|(name, ask)| (name, WireAsk::Plain(ask))).chain(others).map(|(name, ask)| (name.into(), ask));
+    all.chain(key_requests("shop/a")).chain(key_requests("pay/a")).collect()
+}
+
+fn outcome(answer: &WireAnswer) -> &str {
+    match answer {
+        // Without the name of the sender, so that equal refusals share a line.
+        WireAnswer::Plain(Answer::Refused(Refused::Denied { because })) => {
+            because.split_once(" is ").map_or(because, |(_, rest)| rest)
+        }
+        WireAnswer::Plain(answer) => answer.outcome(),
+        _ => "ok",
+    }
+}
+
+fn clients(home: &Home) -> Vec<(&'static str, Identity)> {
+    let kinds: [(&str, &[&str]); 6] = [
+        ("operator", &["--role", "admin"]),
+        ("writer", &["--role", "client"]),
+        ("reader", &["--role", "reader"]),
+        ("renewable", &["--role", "reader", "--renewable"]),
+        ("limited", &["--role", "client", "--prefix", "shop/"]),
+        ("backup", &[]),
+    ];
+    let issue = |(name, options): (&'static str, &[&str])| {
+        let out = home.0.path().join(format!(".{name}"));
+        home.ok(&[&["cert", "issue", "--name", name, "--out", out.to_str().unwrap()], options].concat());
+        (name, Identity::load(&out).unwrap())
+    };
+    kinds.map(issue).into()
+}
+
+#[tokio::test]
+#[ignore = "thorough"]
+async fn each_identity_gets_the_recorded_answer_to_each_request() {
+    let home = Home::new();
+    let file = home.0.path().join(".demo.yaml");
+    std::fs::write(&file, FILE).unwrap();
+    home.ok(&["cluster", "up", "-d", file.to_str().unwrap()]);
+    let mut senders = clients(&home);
+    let leader = home.ok(&["leader"]).stdout.trim().to_owned();
+    let followers: Vec<_> = ["n1", "n2", "n3"].into_iter().filter(|node| *node != leader).collect();
+    let keys = |node| identity_dir(&node_dir(&home, node));
+    let nodes = [("leader", leader.as_str()), ("voter", followers[1]), ("learner", "n4")];
+    senders.extend(nodes.map(|(name, node)| (name, Identity::load(&keys(node)).unwrap())));
+    let authority = wait_for("the follower has the CA key", || Authority::load(&keys(followers[0])).ok());
+    senders.push(("newcomer", authority.issue_node(NodeId(9), &[]).unwrap()));
+    home.ok(&["status", "--wait", "healthy"]);
+    let receiver = NodeFile::read(&node_dir(&home, followers[0])).unwrap();
+
+    let mut table = BTreeMap::<(String, String), Vec<&str>>::new();
+    for (sender, identity) in senders {
+        let dialer = Dialer::new(identity.clone()).unwrap();
+        let mut link = dialer.dial(&receiver.advertise, receiver.id, identity.cluster(), TIMEOUT).await.unwrap();
+        for (id, (request, ask)) in (1..).zip(requests(&identity, receiver.id)) {
+            link.send([WireRequest { id, ask }]).unwrap();
+            let answers = tokio::time::timeout(TIMEOUT, link.wire_responses()).await.expect(&request).unwrap();
+            table.entry((request, outcome(&answers[0].answer).to_owned())).or_default().push(sender);
+        }
+    }
+    let mut text = String::new();
+    for ((request, outcome), senders) in table {
+        writeln!(text, "{request:20} {outcome}: {}", senders.join(" ")).unwrap();
+    }
+    assert_recorded("access/admission.txt", &text);
+}
