@@ -361,6 +361,14 @@ fn work_off_the_event_loop_goes_through_one_module() {
     assert_none("threads that bypass src/system/threads.rs", &wrong);
 }
 
+#[test]
+fn handlers_of_the_etcd_api_get_keys_only_with_a_check_of_rights() {
+    let checking = ["etcd/state_access.rs", "etcd/watches.rs"].map(Path::new);
+    let words = ["turn.state", "turn.entry", "turn.changes"];
+    let wrong = lines_with(&words, |path| path.starts_with("etcd") && !checking.contains(&path));
+    assert_none("reads that bypass src/etcd/state_access.rs", &wrong);
+}
+
 /// Only that file checks whether a signal is ignored. `lock` also waits for SIGCHLD.
 #[test]
 fn commands_handle_signals_in_one_file() {

@@ -315,11 +315,7 @@ impl Admission {
     }
 
     fn right(&self) -> Right {
-        let Some(holder) = self.holder() else { return Right::Write };
-        [Right::Administer, Right::Write]
-            .into_iter()
-            .find(|right| holder.rights.role.may(*right))
-            .unwrap_or(Right::Read)
+        self.holder().map_or(Right::Write, |holder| holder.rights.role.highest_right())
     }
 }
 

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use raftctl_etcd_protocol::messages::{Empty, ResponseHeader, SnapshotResponse};
 use raftctl_etcd_protocol::{CLUSTER_VERSION, Failure};
 use raftctl_kv::codec::etcd_backup::Export;
-use raftctl_kv::state_machine::StateMachine;
+use raftctl_kv::state_machine::{Need, StateMachine};
 use raftctl_system::memory::{MemoryLimit, MemoryLimits};
 use raftctl_system::threads::Threads;
 use ring::digest::{Context, SHA256};
@@ -19,6 +19,7 @@ use tokio::sync::mpsc;
 use tokio::time::sleep;
 
 use crate::grpc::encode;
+use crate::logins::Login;
 use crate::requests::Requests;
 use crate::service::Service;
 use crate::streams::Messages;
@@ -47,7 +48,7 @@ const CHANGE_BYTES: u64 = 32;
 impl Service {
     /// Answers with the parts of the file, and its SHA-256 at the end. The file has all acknowledged writes or, if
     /// there is no leader, those that this node has applied.
-    pub async fn send_backup(&self, mut requests: Requests, messages: &Messages) -> Result<(), Failure> {
+    pub async fn send_backup(&self, mut requests: Requests, login: &Login, messages: &Messages) -> Result<(), Failure> {
         if requests.next::<Empty>().await?.is_none() {
             return Ok(());
         }
@@ -56,6 +57,7 @@ impl Service {
             Err(_) => self.state(true).await?,
             newest => newest?,
         };
+        let view = view.permit(login, [Need::Cluster])?;
         if !view.content.takes_requests() {
             return Err(Failure::NOT_CAPABLE);
         }

@@ -12,10 +12,10 @@ use raftctl_etcd_protocol::{ANSWER_BYTES_MAX, Failure, RangeQuery, signed, txn};
 use raftctl_kv::state_machine::{
     self as store, Compare, CompareTo, DeleteRange, KeyRange, Relation, StateMachine, Txn, TxnStep,
 };
-use raftctl_node::View;
 
 use crate::grpc::encode;
 use crate::service::{Call, Service};
+use crate::state_access::Unchecked;
 
 /// Half of the default history. A larger range is not deleted after a concurrent put, whose value could be lost.
 const FROM_HISTORY_KEYS_MAX: i64 = 32_768;
@@ -36,12 +36,8 @@ impl Service {
         }
     }
 
-    async fn delete_large_range(
-        &self,
-        call: Call<'_>,
-        keys: KeyRange,
-        before: View<Arc<StateMachine>>,
-    ) -> Result<Bytes, Failure> {
+    async fn delete_large_range(&self, call: Call<'_>, keys: KeyRange, before: Unchecked) -> Result<Bytes, Failure> {
+        let before = before.permit_keys(call.login, &keys)?;
         let mut range = RangeQuery { query: store::RangeQuery::new(keys.clone()), is_serializable: false };
         let (count, size_bytes) = self.count_previous(range.clone(), Arc::clone(&before.content)).await?;
         // The comparison also makes the write need the permission to read these keys.
@@ -63,7 +59,8 @@ impl Service {
             before.content
         } else {
             range.query.revision = header.revision.unsigned_abs() - 1;
-            self.state(false).await.map_err(|_| Failure::PREVIOUS_VALUES_LOST)?.content
+            let after = self.state(false).await.and_then(|state| state.permit_keys(call.login, &range.query.keys));
+            after.map_err(|_| Failure::PREVIOUS_VALUES_LOST)?.content
         };
         let read = move || match range.answer(state.map()) {
             Ok(previous) if previous.count == deleted => Ok(answer(previous.kvs)),

@@ -9,10 +9,9 @@ use raftctl_etcd_protocol::messages::{
     LeaseTimeToLiveRequest, LeaseTimeToLiveResponse, ResponseHeader,
 };
 use raftctl_etcd_protocol::{Failure, NeededUser, leases};
-use raftctl_kv::api::Consistency;
 use raftctl_kv::read_cost::ReadCost;
 use raftctl_kv::state_machine::{
-    Access, ENTRY_VERSION_OF_REQUESTS, LeaseId, RENEWALS_MAX, StoreRequest, StoreResponse,
+    Access, ENTRY_VERSION_OF_REQUESTS, LeaseId, Need, RENEWALS_MAX, StoreRequest, StoreResponse,
 };
 use raftctl_raft::Index;
 use tokio::sync::{Mutex, mpsc, oneshot};
@@ -23,7 +22,6 @@ use crate::logins::Login;
 use crate::requests::Requests;
 use crate::service::{CALL_TIME_MAX, Call, Service};
 use crate::streams::Messages;
-use crate::users::permit_lease;
 
 /// Maximum number of renewals that one stream sends at a time.
 const STREAM_RENEWALS_MAX: usize = 64;
@@ -154,8 +152,7 @@ impl Service {
         if !login.is_limited() && !now.as_ref().map_or(self.needs_users(), |view| view.users.is_some()) {
             return Ok(());
         }
-        let state = self.turn.state(Consistency::Stale, now?.at).await.map_err(super::reads::failure)?.content;
-        ids.iter().try_for_each(|id| permit_lease(&state, login, Access::Write, *id))
+        self.state_from(now?.at).await?.permit(login, ids.iter().map(|id| Need::Lease(Access::Write, *id))).map(drop)
     }
 
     pub async fn time_to_live(
@@ -171,22 +168,17 @@ impl Service {
         // Log time stands still while nothing is written. This writes an empty renewal, which advances it.
         let now = self.renew(Vec::new()).await?.at;
         call.login.count(0, 1, 0);
-        let view = self.turn.state(Consistency::Stale, now).await;
-        let view = view.map_err(super::reads::failure)?;
-        call.login.user(view.users.as_deref())?;
-        if keys || call.login.is_limited() {
-            permit_lease(&view.content, call.login, Access::Read, LeaseId(id))?;
-        }
+        let state = self.state_from(now).await?;
+        call.login.user(state.users())?;
+        let need = (keys || call.login.is_limited()).then_some(Need::Lease(Access::Read, LeaseId(id)));
+        let view = state.permit(call.login, need)?;
         let header = Some(self.header(view.etcd_revision, view.term));
         Ok(LeaseTimeToLiveResponse { header, ..leases::time_to_live(&view.content, id, keys) })
     }
 
     pub async fn leases(&self, call: Call<'_>) -> Result<LeaseLeasesResponse, Failure> {
         self.check_capable(ENTRY_VERSION_OF_REQUESTS).await?;
-        let view = self.state(false).await?;
-        for (id, _) in view.content.map().leases().with_their_ids().filter(|_| view.users.is_some()) {
-            permit_lease(&view.content, call.login, Access::Read, id)?;
-        }
+        let view = self.state(false).await?.permit_all_leases(call.login)?;
         let header = Some(self.header(view.etcd_revision, view.term));
         let state = view.content;
         let is_long = ReadCost::new(state.map()).and_leases().is_long();

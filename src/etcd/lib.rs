@@ -44,6 +44,7 @@ mod reads;
 mod recipes;
 mod requests;
 mod service;
+mod state_access;
 mod streams;
 #[cfg(test)]
 mod support_table;

@@ -8,6 +8,7 @@ use raftctl_etcd_protocol::messages::{
 };
 use raftctl_etcd_protocol::{Failure, NeededUser};
 use raftctl_kv::api::{Answer, Refused};
+use raftctl_kv::state_machine::Need;
 use raftctl_raft::NodeId;
 use tokio::time::{Instant, sleep};
 
@@ -18,16 +19,20 @@ use crate::service::{Call, HEALTH_TIME_MAX, Service};
 const CHECK_EVERY: Duration = Duration::from_millis(20);
 
 impl Service {
-    pub async fn hash(&self) -> Result<HashResponse, Failure> {
-        let HashKvResponse { header, hash, .. } = self.hash_kv(Ok(HashKvRequest::default())).await?;
+    pub async fn hash(&self, call: Call<'_>) -> Result<HashResponse, Failure> {
+        let HashKvResponse { header, hash, .. } = self.hash_kv(call, Ok(HashKvRequest::default())).await?;
         Ok(HashResponse { header, hash })
     }
 
     /// The hash of this node's newest state, by which users compare members. An older revision must still be in the
     /// history.
-    pub async fn hash_kv(&self, request: Result<HashKvRequest, Failure>) -> Result<HashKvResponse, Failure> {
+    pub async fn hash_kv(
+        &self,
+        call: Call<'_>,
+        request: Result<HashKvRequest, Failure>,
+    ) -> Result<HashKvResponse, Failure> {
         let HashKvRequest { revision } = request?;
-        let view = self.state(revision <= 0).await?;
+        let view = self.state(revision <= 0).await?.permit(call.login, [Need::Cluster])?;
         let header = Some(self.header(view.etcd_revision, view.term));
         let state = view.content;
         let hash = move || {

@@ -11,7 +11,7 @@ use raftctl_etcd_protocol::messages::{
 };
 use raftctl_etcd_protocol::recipes::{Candidate, Entered, OWN_LEASE, Place, holder, proclaim, resign};
 use raftctl_etcd_protocol::{Failure, key_value, txn};
-use raftctl_kv::state_machine::{Access, KeyRange, LeaseId, StoreRequest, StoreResponse, Users};
+use raftctl_kv::state_machine::{Access, KeyRange, LeaseId, Need, StoreRequest, StoreResponse, Users};
 use raftctl_kv::watchers::EtcdChange;
 use raftctl_raft::Index;
 use tokio::sync::oneshot;
@@ -22,7 +22,6 @@ use crate::logins::Login;
 use crate::requests::Requests;
 use crate::service::{CALL_TIME_MAX, Call, Service};
 use crate::streams::Messages;
-use crate::users::permit_read;
 use crate::watches::OpenStream;
 
 /// Time limit for the writes that put and remove the key of a candidate. The node repeats these writes even after the
@@ -124,8 +123,7 @@ impl Service {
 
     /// The holder of a name, as of this index.
     async fn holder(&self, login: &Login, name: &[u8]) -> Result<(Index, ResponseHeader, Option<KeyValue>), Failure> {
-        let view = self.state(false).await?;
-        permit_read(view.users.as_ref(), login, &KeyRange::of_lock(name))?;
+        let view = self.state(false).await?.permit_keys(login, &KeyRange::of_lock(name))?;
         Ok((view.at, self.header(view.etcd_revision, view.term), holder(view.content.map(), name)))
     }
 
@@ -211,7 +209,8 @@ impl Service {
     async fn try_to_withdraw(&self, call: Call<'_>, candidate: &Candidate, entered: &Entered) -> Result<(), Failure> {
         let mut before = None;
         if entered.created != entered.put {
-            let view = self.state(true).await?;
+            // Only the node sees these keys.
+            let view = self.state(true).await?.permit(call.login, [])?;
             let Place::Behind(key) = candidate.place(view.content.map(), entered.created) else { return Ok(()) };
             before = Some(key);
         }
@@ -236,8 +235,7 @@ impl Service {
         let may_hold =
             |users: Option<&Users>| login.permit_user(users, |users, user| users.permit(user, Access::Write, &own_key));
         loop {
-            let view = self.state(false).await?;
-            may_hold(view.users.as_deref())?;
+            let view = self.state(false).await?.permit(login, [Need::Keys(Access::Write, own_key.clone())])?;
             let (header, seen) = (self.header(view.etcd_revision, view.term), view.at);
             let place = candidate.place(view.content.map(), created);
             drop(view);
@@ -308,7 +306,17 @@ mod tests {
         })
         .await;
         let key = LeaseId(lease).lock_key(b"name");
-        while service.state(false).await.expect("it leads").content.map().get(&key).is_none() {}
+        while service
+            .state(false)
+            .await
+            .unwrap()
+            .permit(&Login::of_node(), [])
+            .unwrap()
+            .content
+            .map()
+            .get(&key)
+            .is_none()
+        {}
         // The event loop answers in order, so these reads end after those of the work.
         for _ in 0..2 {
             service.state(false).await.expect("it leads");

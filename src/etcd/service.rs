@@ -18,11 +18,12 @@ use raftctl_etcd_protocol::messages::{
 use raftctl_etcd_protocol::txn;
 use raftctl_etcd_protocol::{ANSWER_BYTES_MAX, Failure, RangeQuery, TxnQuery, missing, needed_user, signed};
 use raftctl_kv::api::{Consistency, NodeStatus, Right};
-use raftctl_kv::codec::entry::{append_user, decode_command, refused_user, unpack_response_as_of};
+use raftctl_kv::codec::client::policy::Scope;
+use raftctl_kv::codec::entry::{append_user, refused_user, unpack_response_as_of};
 use raftctl_kv::state_machine::requests::ENTRY_VERSION_OF_LONG_TXNS;
 use raftctl_kv::state_machine::{
-    self as store, ENTRY_VERSION_OF_AUTHORS, ENTRY_VERSION_OF_REQUESTS, LeaseId, Need, StateMachine, StepResponse,
-    StoreRequest, StoreResponse, Txn, TxnStep, Update, UsersError, Verdict,
+    self as store, ENTRY_VERSION_OF_AUTHORS, ENTRY_VERSION_OF_REQUESTS, LeaseId, Need, StepResponse, StoreRequest,
+    StoreResponse, Txn, TxnStep, Update, UsersError, Verdict,
 };
 use raftctl_node::{EtcdSetup, LowPriorityThreads, Page, Principals, Reply, StateHandle, View, Work, bytes_below};
 use raftctl_observe::client_meter::{Protocol, Timer};
@@ -43,7 +44,6 @@ use crate::logins::{Login, Logins};
 use crate::passwords::Passwords;
 use crate::reads::Reads;
 use crate::streams::Stream;
-use crate::users::permit_read;
 use crate::watches::Watches;
 use crate::writes::{Writes, Written};
 
@@ -262,8 +262,8 @@ impl Service {
             "etcdserverpb.Cluster/MemberList" => answered(self.member_list(decode(request)).await),
             "etcdserverpb.Maintenance/Status" => answered(self.status().await),
             "etcdserverpb.Maintenance/Alarm" => answered(self.alarm(call, decode(request)).await),
-            "etcdserverpb.Maintenance/Hash" => answered(self.hash().await),
-            "etcdserverpb.Maintenance/HashKV" => answered(self.hash_kv(decode(request)).await),
+            "etcdserverpb.Maintenance/Hash" => answered(self.hash(call).await),
+            "etcdserverpb.Maintenance/HashKV" => answered(self.hash_kv(call, decode(request)).await),
             "etcdserverpb.Maintenance/MoveLeader" => answered(self.move_leader(call, decode(request)).await),
             "v3lockpb.Lock/Lock" => answered(self.lock(call, decode(request)).await),
             "v3lockpb.Lock/Unlock" => answered(self.unlock(call, decode(request)).await),
@@ -288,12 +288,12 @@ impl Service {
 
     async fn range(&self, call: Call<'_>, request: Result<RangeRequest, Failure>) -> Result<Answer, Failure> {
         let query = RangeQuery::of(request?)?;
-        let Some(key) = query.only_key() else { return Box::pin(self.range_of_many(call, query)).await };
+        if query.only_key().is_none() {
+            return Box::pin(self.range_of_many(call, query)).await;
+        }
         let pass = call.login.turn(Work::GET.stale_if(query.is_serializable)).await;
-        let entry =
-            |consistency, at_least| self.turn.entry(call.login.connection(), key.to_vec(), consistency, at_least);
-        let View { content, etcd_revision, term, users, .. } = self.reads.view(query.is_serializable, entry).await?;
-        permit_read(users.as_ref(), call.login, &query.query.keys)?;
+        let view = self.entry(call.login, &query.query.keys, Index(0), query.is_serializable).await?;
+        let View { content, etcd_revision, term, .. } = view;
         let header = Some(self.header(etcd_revision, term));
         let message = encode(&RangeResponse { header, ..query.answer_one(content.as_ref()) });
         pass.finish(message.len());
@@ -303,8 +303,7 @@ impl Service {
     async fn range_of_many(&self, call: Call<'_>, query: RangeQuery) -> Result<Answer, Failure> {
         let pass = call.login.turn(Work::QUERY.stale_if(query.is_serializable)).await;
         let view = self.state_with(call, query.query.revision, query.is_serializable).await?;
-        let View { content, etcd_revision, term, users, .. } = view;
-        permit_read(users.as_ref(), call.login, &query.query.keys)?;
+        let View { content, etcd_revision, term, .. } = view.permit_keys(call.login, &query.query.keys)?;
         let header = self.header(etcd_revision, term);
         let is_long = query.is_long(content.map());
         let answer = move || {
@@ -328,8 +327,7 @@ impl Service {
         let query = RangeQuery::of_stream(request?)?;
         let _pass = call.login.turn(Work::QUERY.stale_if(query.is_serializable)).await;
         let view = self.state_with(call, query.query.revision, query.is_serializable).await?;
-        let View { content, etcd_revision, term, users, .. } = view;
-        permit_read(users.as_ref(), call.login, &query.query.keys)?;
+        let View { content, etcd_revision, term, .. } = view.permit_keys(call.login, &query.query.keys)?;
         let header = self.header(etcd_revision, term);
         let is_long = query.is_long(content.map());
         let chunks = self.compute(is_long, move || query.answer_in_chunks(content.map(), header)).await??;
@@ -372,10 +370,8 @@ impl Service {
         if query.is_read() {
             let pass = call.login.turn(Work::SCAN.stale_if(query.is_serializable)).await;
             let view = self.state_with(call, query.newest_revision(), query.is_serializable).await?;
-            let View { content, etcd_revision, term, users, .. } = view;
-            for part in query.txn.parts() {
-                permit_read(users.as_ref(), call.login, &part.keys())?;
-            }
+            let needs = query.txn.parts().into_iter().map(|part| Need::Keys(store::Access::Read, part.keys()));
+            let View { content, etcd_revision, term, .. } = view.permit(call.login, needs)?;
             let (header, is_long) = (Some(self.header(etcd_revision, term)), query.is_long(content.map()));
             let answer = move || query.read(content.map()).map(|answer| encode(&TxnResponse { header, ..answer }));
             let message = self.compute(is_long, answer).await??;
@@ -405,32 +401,6 @@ impl Service {
         self.check_known(revision).await?;
         let (header, _) = self.request(call, &StoreRequest::Compact { revision }).await?;
         Ok(HeaderOnly { header: Some(header) })
-    }
-
-    /// A copy of the state.
-    ///
-    /// # Errors
-    /// As `Reads::view`.
-    pub async fn state(&self, is_serializable: bool) -> Result<View<Arc<StateMachine>>, Failure> {
-        self.reads.view(is_serializable, |consistency, at_least| self.turn.state(consistency, at_least)).await
-    }
-
-    /// As `state`, but always with this revision, if the cluster has it. etcd's Go client asks each request at another
-    /// member: its software transactions read this node's own state at a revision that another member has named.
-    async fn state_with(
-        &self,
-        call: Call<'_>,
-        revision: u64,
-        is_serializable: bool,
-    ) -> Result<View<Arc<StateMachine>>, Failure> {
-        let state = |consistency, at_least| self.turn.state_for(call.login.connection(), consistency, at_least);
-        let view = self.reads.view(is_serializable, state).await?;
-        if !is_serializable || revision <= view.etcd_revision {
-            call.keep();
-            return Ok(view);
-        }
-        drop(view);
-        self.state(false).await
     }
 
     /// The index up to which the state is applied, without a copy of the state.
@@ -526,8 +496,7 @@ impl Service {
         }
         for _ in 0..NAMING_TRIES_MAX {
             let mut command = BytesMut::from(encode());
-            let needs = || decode_command(&command).map_or_else(|_| vec![Need::Cluster], |write| write.needs());
-            let verdict = call.login.permit(needs, None)?;
+            let verdict = call.login.permit(|| Scope::Command(&command).needs(), None)?;
             if let Some(principal) = call.login.principal() {
                 principal.load.count_writes(1, command.len());
                 if verdict != Verdict::Allowed && !self.has_authors() {

@@ -70,7 +70,9 @@ impl Stream {
                         }
                         Stream::Health => service.watch_health(&messages).await,
                         Stream::Backup => {
-                            service.while_user(NeededUser::Root, &login, service.send_backup(requests, &messages)).await
+                            service
+                                .while_user(NeededUser::Root, &login, service.send_backup(requests, &login, &messages))
+                                .await
                         }
                     }
                 });

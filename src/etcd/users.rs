@@ -1,7 +1,6 @@
 //! Users, passwords and roles: the calls of the service `Auth`, and what other calls need.
 
 use core::pin::pin;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use raftctl_etcd_protocol::messages::{
@@ -10,9 +9,7 @@ use raftctl_etcd_protocol::messages::{
     RoleGetResponse, RoleRequest, RolesResponse, UserAddRequest, UsersResponse,
 };
 use raftctl_etcd_protocol::{Failure, NeededUser, missing, users};
-use raftctl_kv::state_machine::{
-    Access, ENTRY_VERSION_OF_USERS, KeyRange, LeaseId, Need, StateMachine, StoreRequest, UserChange, Users, UsersError,
-};
+use raftctl_kv::state_machine::{ENTRY_VERSION_OF_USERS, KeyRange, StoreRequest, UserChange, Users, UsersError};
 
 use crate::grpc::{decode, encode};
 use crate::logins::Login;
@@ -107,10 +104,9 @@ impl Service {
     }
 
     async fn show_users(&self, call: Call<'_>, method: &str, request: Bytes) -> Result<Bytes, Failure> {
-        let view = self.state(false).await?;
+        let view = self.state(false).await?.only_users();
         let header = Some(self.header(view.etcd_revision, view.term));
-        let none = Arc::default();
-        let auth = view.content.users().unwrap_or(&none);
+        let auth = &view.content;
         if method == "AuthStatus" {
             return Ok(encode(&AuthStatusResponse { header, enabled: auth.is_on(), revision: auth.revision() }));
         }
@@ -200,22 +196,4 @@ impl Service {
 
 fn permit_method(users: Option<&Users>, login: &Login, needed: NeededUser) -> Result<(), Failure> {
     login.permit_user(users, |users, user| if needed == NeededUser::Root { users.permit_all(user) } else { Ok(()) })
-}
-
-/// Checks whether a program may see these keys in an answer that was made from the same state as `users`.
-///
-/// # Errors
-/// The keys are outside the prefixes of the caller. Or a user is needed, and the caller is none that may read them.
-pub fn permit_read(users: Option<&Arc<Users>>, login: &Login, keys: &KeyRange) -> Result<(), Failure> {
-    login.permit(|| vec![Need::Keys(Access::Read, keys.clone())], None)?;
-    login.permit_user(users.map(Arc::as_ref), |users, user| users.permit(user, Access::Read, keys))
-}
-
-/// Checks whether a program may see, or change, all keys of a lease.
-///
-/// # Errors
-/// As `permit_read`.
-pub fn permit_lease(state: &StateMachine, login: &Login, access: Access, id: LeaseId) -> Result<(), Failure> {
-    login.permit(|| vec![Need::Lease(access, id)], Some(state.map().leases()))?;
-    login.permit_user(state.needed_users().map(Arc::as_ref), |users, user| state.permit_lease(users, user, access, id))
 }

@@ -29,8 +29,8 @@ use crate::logins::Login;
 use crate::reads::OWN_WRITE_WAIT_MAX;
 use crate::requests::Requests;
 use crate::service::Service;
+use crate::state_access::permit_read;
 use crate::streams::Messages;
-use crate::users::permit_read;
 
 /// Interval at which watches without events get their revision, if their clients have requested that.
 const PROGRESS_EVERY: Duration = Duration::from_secs(30);

@@ -8,15 +8,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use raftctl_kv::api::{
-    Administration, AdministrationAnswer, Answer, Certified, CertifyRequest, ClientId, MemberChange, NodeStatus,
-    Refused, RequestBody, Right,
+    Administration, AdministrationAnswer, Answer, Certified, CertifyRequest, ClientId, NodeStatus, Refused, RequestBody,
 };
+use raftctl_kv::codec::client::policy::Policy;
 use raftctl_kv::codec::join::{Admitted, JoinAnswer, JoinRequest};
 use raftctl_kv::codec::snapshot::version_to_read;
+use raftctl_kv::state_machine::Verdict;
 use raftctl_raft::{
-    AUTHORITIES_MAX, Change, ChangeRefusal, Config, ENTRY_VERSION_NEWEST, ENTRY_VERSION_OF_DECLARATIONS, Goal,
-    Invitation, LogId, Member, NodeId, Taken, TrustChange, may_have_authority_key,
+    AUTHORITIES_MAX, Change, ChangeRefusal, Config, Core, ENTRY_VERSION_NEWEST, ENTRY_VERSION_OF_DECLARATIONS, Goal,
+    Invitation, LogId, Member, NodeId, Taken, TrustChange,
 };
+use raftctl_replica::serving::{Denial, Sender, admit};
 use raftctl_replica::{ChangeOutcome, ChangeTicket, Replica};
 use raftctl_storage::layout;
 use raftctl_transport::JoinerId;
@@ -28,6 +30,7 @@ use ring::digest::{SHA256, digest};
 
 use crate::cert_renewal::is_due;
 use crate::pending_signatures::PendingSignatures;
+use crate::principal::Principal;
 
 /// Refusal of a newcomer without a valid token. The text is the same for every reason, so that an attacker does not
 /// learn which part of a guess was right.
@@ -291,62 +294,48 @@ impl AccessControl {
         self.older.get(&client).is_none_or(|speaks| *speaks >= needed())
     }
 
-    /// Checks whether this client may send this request.
+    /// Gives `admit` the facts about a client, and words its denial.
     ///
     /// # Errors
-    /// Its certificate does not allow it.
-    pub fn judge(&self, client: ClientId, ask: &RequestBody, config: &Config) -> Result<(), Refused> {
-        let is_granted = match ask {
-            RequestBody::Administer(Administration::Certify(asked)) => {
+    /// The certificate of the client does not allow the request.
+    pub fn judge(
+        &self,
+        client: ClientId,
+        principal: &Principal,
+        policy: Policy<'_>,
+        core: &Core,
+    ) -> Result<Verdict, Refused> {
+        let prefixes = principal.limit();
+        let (subject, sender) = match self.connected.get(&client) {
+            Some(subject @ Subject::Node(id)) => (subject, Sender::Node(*id)),
+            Some(subject @ Subject::Client { role, .. }) => {
+                let may_back_up = self.may_back_up.contains(&client);
+                (subject, Sender::Client { right: role.highest_right(), prefixes: prefixes.as_ref(), may_back_up })
+            }
+            Some(Subject::Authority) | None => return Err(closing()),
+        };
+        let is_renewal = |asked: &CertifyRequest| match sender {
+            Sender::Node(_) => Subject::parse(&asked.subject).as_ref() == Some(subject),
+            Sender::Client { .. } => {
                 self.certificate(client).is_some_and(|own| own.may_renew(asked, jiff::Timestamp::now()))
             }
-            RequestBody::Snapshot { .. } | RequestBody::SnapshotPart { .. } => self.may_back_up.contains(&client),
-            _ => false,
         };
-        if is_granted {
-            return Ok(());
-        }
-        match self.connected.get(&client) {
-            Some(Subject::Node(id)) if is_own_business(*id, ask, config) => Ok(()),
-            // A new voter may learn of its promotion before this node does.
-            Some(Subject::Node(id)) if is_early_for_key(*id, ask, config) => Err(Refused::Unavailable {
-                because: "only voters get the CA key, and the promotion is pending".to_owned(),
-            }),
-            _ => self.judge_right(client, ask.right(), config),
-        }
-    }
-
-    /// Checks whether this client may send a request that needs only this right.
-    ///
-    /// # Errors
-    /// As `judge`.
-    pub fn judge_right(&self, client: ClientId, right: Right, config: &Config) -> Result<(), Refused> {
-        match self.connected.get(&client) {
-            Some(Subject::Node(id)) if right == Right::Read && (config.is_member(*id) || *id >= config.next_id) => {
-                Ok(())
+        let admitted = admit(policy, sender, is_renewal, core.config(), core.leader());
+        let denied = |because: &str| Refused::Denied { because: because.to_owned() };
+        admitted.map_err(|denial| match denial {
+            Denial::Outside(prefixes) => principal.outside_prefixes(prefixes, &policy.scope.needs(), None),
+            Denial::Lacks(right) => denied(&format!("{subject} is not allowed to {right}")),
+            Denial::NoMember => denied("only members share their lists of clients"),
+            Denial::NotFromLeader => denied("only its leader may send this request to a node"),
+            Denial::PromotionPending => {
+                Refused::Unavailable { because: "only voters get the CA key, and the promotion is pending".to_owned() }
             }
-            // A member writes on behalf of the programs written for etcd that it serves.
-            Some(Subject::Node(id)) if right == Right::Write && config.is_member(*id) => Ok(()),
-            _ => self.authorize(client, right),
-        }
+        })
     }
 
-    /// Checks whether the certificate of this client gives it a right, for requests that nodes never send.
-    ///
-    /// # Errors
-    /// As `judge`.
-    pub fn authorize(&self, client: ClientId, right: Right) -> Result<(), Refused> {
-        let because = match self.connected.get(&client) {
-            Some(Subject::Client { role, .. }) if role.may(right) => return Ok(()),
-            Some(who) => format!("{who} is not allowed to {right}"),
-            None => "this connection is closing".to_owned(),
-        };
-        Err(Refused::Denied { because })
-    }
-
-    /// Whether this client is that node.
-    pub fn is_node(&self, client: ClientId, node: NodeId) -> bool {
-        self.connected.get(&client) == Some(&Subject::Node(node))
+    /// The node that is connected as this client; none for all other clients.
+    pub fn node_of(&self, client: ClientId) -> Option<NodeId> {
+        if let Some(Subject::Node(id)) = self.connected.get(&client) { Some(*id) } else { None }
     }
 
     /// The name in the certificate of a client that is connected.
@@ -592,23 +581,9 @@ fn valid_days(subject: &Subject, wanted: Option<u32>) -> i64 {
     }
 }
 
-/// Whether a node may send this request on its own behalf, although it needs more than the right to read.
-fn is_own_business(id: NodeId, ask: &RequestBody, config: &Config) -> bool {
-    match ask {
-        RequestBody::Snapshot { .. } | RequestBody::SnapshotPart { .. } => config.is_member(id),
-        RequestBody::Administer(Administration::Certify(request)) => {
-            config.is_member(id) && Subject::parse(&request.subject) == Some(Subject::Node(id))
-        }
-        RequestBody::Administer(Administration::AuthorityKey) => may_have_authority_key(config, id),
-        RequestBody::Administer(Administration::Change(MemberChange::Remove(other))) => *other == id,
-        _ => false,
-    }
-}
-
-/// Whether a node asks for the CA key while it is about to become a voter.
-fn is_early_for_key(id: NodeId, ask: &RequestBody, config: &Config) -> bool {
-    matches!(ask, RequestBody::Administer(Administration::AuthorityKey))
-        && config.rising.iter().any(|pending| pending.id == id)
+/// The answer to a request that has waited while its client lost its rights.
+pub(crate) fn closing() -> Refused {
+    Refused::Denied { because: "this connection is closing".to_owned() }
 }
 
 /// The invitation that the newcomer's secret proves, if it may still use it.

@@ -525,9 +525,7 @@ impl EventLoop {
 
     /// Handles requests that concern the process; the replica gets all others.
     pub(crate) fn take_request(&mut self, now: Time, wall: u64, client: ClientId, request: Request) {
-        self.counts.requests.add(request.ask.kind(), 1);
-        let allowed = self.membership.access.judge(client, &request.ask, self.replica.core().config());
-        if let Err(because) = allowed.and_then(|()| self.quotas.judge(&request.ask, &self.replica)) {
+        if let Err(because) = self.quotas.judge(&request.ask, &self.replica) {
             return self.answer(client, Response { id: request.id, answer: Answer::Refused(because) });
         }
         let Some(request) = self.take_certificate_request(client, request) else { return };

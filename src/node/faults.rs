@@ -6,7 +6,7 @@ use core::time::Duration;
 
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::{
-    Answer, ClientId, FAULT_DELAY_MAX, FAULT_TIME_MAX, FaultRequest, InjectedFaults, Refused, Response, Right,
+    Answer, ClientId, FAULT_DELAY_MAX, FAULT_TIME_MAX, FaultRequest, InjectedFaults, Refused, Response,
 };
 use raftctl_observe::Level;
 use raftctl_raft::{Config, NodeId, Time};
@@ -92,11 +92,9 @@ impl Faults {
 impl EventLoop {
     /// Handles a client's request for faults.
     pub(crate) fn take_fault_request(&mut self, now: Time, client: ClientId, id: u64, request: FaultRequest) {
-        self.counts.requests.add("cut", 1);
         let core = self.replica.core();
-        let is_allowed = self.membership.access.authorize(client, Right::Administer);
         let campaigns = request.campaigns;
-        let injected = is_allowed.and_then(|()| self.faults.inject(request, now, core.id(), core.config()));
+        let injected = self.faults.inject(request, now, core.id(), core.config());
         match &injected {
             Ok(()) if campaigns => self.replica.step(now, wall_ms(), Input::Campaign),
             Ok(()) => self.apply_faults(),

@@ -10,7 +10,7 @@ use std::sync::{Arc, Weak};
 use raftctl_client::{Client, ClientOptions, Endpoint};
 use raftctl_kv::api::clients::{CLIENTS_MAX, ClientReport, KnownClient, KnownClients, REFRESH_S};
 use raftctl_kv::api::problems::{Problem, ROTATION_OPEN, Severity};
-use raftctl_kv::api::{Answer, ClientId, Refused, Right};
+use raftctl_kv::api::{Answer, ClientId, Refused};
 use raftctl_kv::codec::client::{WireAnswer, WireResponse};
 use raftctl_observe::{Level, Log};
 use raftctl_raft::{Index, Member, NodeId};
@@ -174,35 +174,32 @@ impl EventLoop {
     }
 
     pub(crate) fn list_clients(&mut self, client: ClientId, id: u64) {
-        let allowed = self.membership.access.judge_right(client, Right::Read, self.replica.core().config());
-        let json = allowed.map(|()| {
-            let (principals, mut report) = (&self.services.principals, ClientReport::default());
-            principals.list.0.send_if_modified(State::note_open_connections);
-            report.certificates = self.known_clients();
-            report.expiries = self.expiries();
-            let known = &principals.list.0.borrow().known;
-            report.is_full = known.certificates.len().max(known.others.len()) >= CLIENTS_MAX;
-            report.loads = principals.meter.loads();
-            report.inherited_hosts = self.membership.access.identity().inherited_hosts();
-            report.quotas = self.quotas.report();
-            serde_json::to_vec(&report).expect("a report is plain data")
-        });
-        self.answer_about_clients(client, id, json);
+        let json = serde_json::to_vec(&self.client_report()).expect("a report is plain data");
+        self.answer_about_clients(client, id, Ok(json));
+    }
+
+    fn client_report(&self) -> ClientReport {
+        let (principals, mut report) = (&self.services.principals, ClientReport::default());
+        principals.list.0.send_if_modified(State::note_open_connections);
+        report.certificates = self.known_clients();
+        report.expiries = self.expiries();
+        let known = &principals.list.0.borrow().known;
+        report.is_full = known.certificates.len().max(known.others.len()) >= CLIENTS_MAX;
+        report.loads = principals.meter.loads();
+        report.inherited_hosts = self.membership.access.identity().inherited_hosts();
+        report.quotas = self.quotas.report();
+        report
     }
 
     pub(crate) fn take_shared_clients(&mut self, client: ClientId, id: u64, json: &[u8]) {
-        let members = &self.replica.core().config().members;
-        let merged = match members.iter().find(|member| self.membership.access.is_node(client, member.id)) {
-            Some(sender) => serde_json::from_slice(json)
-                .map(|list| self.services.principals.list.merge(sender.id, list))
-                .map_err(|error| Refused::Invalid { because: error.to_string() }),
-            None => Err(Refused::Denied { because: "only members share their lists of clients".to_owned() }),
-        };
+        let sender = self.membership.access.node_of(client).expect("only members are admitted with this request");
+        let merged = serde_json::from_slice(json)
+            .map(|list| self.services.principals.list.merge(sender, list))
+            .map_err(|error| Refused::Invalid { because: error.to_string() });
         self.answer_about_clients(client, id, merged.map(|()| Vec::new()));
     }
 
     fn answer_about_clients(&mut self, client: ClientId, id: u64, result: Result<Vec<u8>, Refused>) {
-        self.counts.requests.add("status", 1);
         let answer = match result {
             Ok(result) => WireAnswer::Found { result, at: Index(0) },
             Err(because) => WireAnswer::Plain(Answer::Refused(because)),

@@ -3,8 +3,7 @@
 
 use std::path::Path;
 
-use raftctl_kv::api::{Answer, ClientId, FilePart, Refused, RequestBody, Response};
-use raftctl_raft::Index;
+use raftctl_kv::api::{Answer, ClientId, FilePart, Refused, Response};
 use raftctl_storage::disk::RealDisk;
 use raftctl_storage::log_files::read_part;
 use raftctl_system::threads::Threads;
@@ -15,13 +14,9 @@ use crate::event_loop::EventLoop;
 static READERS: Threads = Threads::new("log-files", 8).reused();
 
 impl EventLoop {
-    /// Begins to read a part of a file, or refuses it. The files have all keys, so the client needs the same right as for
-    /// a backup.
+    /// Begins to read a part of a file, or refuses it.
     pub(crate) fn take_file_request(&mut self, client: ClientId, id: u64, part: FilePart) {
-        self.counts.requests.add("snapshot", 1);
-        let as_backup = RequestBody::Snapshot { at_least: Index(0) };
-        let allowed = self.membership.access.judge(client, &as_backup, self.replica.core().config());
-        let place = match allowed.and_then(|()| self.place_for_answer()) {
+        let place = match self.place_for_answer() {
             Ok(place) => place,
             Err(because) => return self.answer(client, Response { id, answer: Answer::Refused(because) }),
         };

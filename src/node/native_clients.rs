@@ -1,5 +1,5 @@
-//! The first step of every request over the native protocol. It checks the prefixes of a limited identity, adds the
-//! author to a write, counts the load, and starts the clock. `access_control` then checks the role.
+//! The connections of the native protocol. This counts and times their requests, adds the author to an admitted write,
+//! and removes from answers what a limited identity may not know.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -15,6 +15,7 @@ use raftctl_raft::{Extension, Time};
 use raftctl_replica::shares::content_bytes;
 use raftctl_transport::identity::Declarations;
 
+use crate::access_control::closing;
 use crate::principal::Principal;
 
 /// Size of the buffer that many small writes share while they get their author.
@@ -97,14 +98,8 @@ impl NativeClients {
         self.connections.get(&client)?.principal.prefixes()
     }
 
-    /// Prepares the requests that may go on. Removes the others, and returns their refusals.
-    pub fn admit(
-        &mut self,
-        now: Time,
-        client: ClientId,
-        requests: &mut Vec<WireRequest>,
-        has_authors: bool,
-    ) -> Vec<Response> {
+    /// Counts new requests. Removes the watches for which there is no place, and returns their refusals.
+    pub fn receive(&mut self, now: Time, client: ClientId, requests: &mut Vec<WireRequest>) -> Vec<Response> {
         let mut refusals = Vec::new();
         let Some(connection) = self.connections.get_mut(&client) else {
             // The connection has ended, so there is no client to answer.
@@ -114,24 +109,34 @@ impl NativeClients {
         if !connection.is_node {
             connection.count(now, requests);
         }
-        let (mut writes, mut bytes) = (0, 0);
-        requests.retain_mut(|request| {
-            let (count, length) = match &request.ask {
-                WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) => (1, command.len()),
-                _ => (0, 0),
-            };
-            let prepared = connection.prepare(&mut request.ask, has_authors, &mut self.buffer);
-            if let Err(because) = prepared.and_then(|()| connection.place_watch(request, &mut self.watches)) {
-                refusals.push(Response { id: request.id, answer: Answer::Refused(because) });
-                return false;
-            }
-            (writes, bytes) = (writes + count, bytes + length);
-            true
+        requests.retain(|request| {
+            let Err(because) = connection.place_watch(request, &mut self.watches) else { return true };
+            refusals.push(Response { id: request.id, answer: Answer::Refused(because) });
+            false
         });
-        if !connection.is_node {
-            connection.principal.load.count_writes(writes, bytes);
-        }
         refusals
+    }
+
+    /// Prepares a request for its handler, if `judge` admits it.
+    ///
+    /// # Errors
+    /// That of `judge`, or a write cannot get its author.
+    pub fn admit(
+        &mut self,
+        client: ClientId,
+        ask: &mut WireAsk,
+        has_authors: bool,
+        judge: impl FnOnce(&Principal, &WireAsk) -> Result<Verdict, Refused>,
+    ) -> Result<(), Refused> {
+        let connection = self.connections.get(&client).ok_or_else(closing)?;
+        let verdict = judge(&connection.principal, ask)?;
+        let WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) = ask else { return Ok(()) };
+        let length = command.len();
+        connection.name_author(command, verdict, has_authors, &mut self.buffer)?;
+        if !connection.is_node {
+            connection.principal.load.count_writes(1, length);
+        }
+        Ok(())
     }
 
     /// Removes from an answer what a limited identity may not know. It gets the configuration only for the members, the
@@ -262,10 +267,13 @@ impl Connection {
         Ok(())
     }
 
-    fn prepare(&self, ask: &mut WireAsk, has_authors: bool, buffer: &mut BytesMut) -> Result<(), Refused> {
-        // A request that cannot be decoded could mean anything.
-        let verdict = self.principal.permit(|| ask.needs().unwrap_or_else(|_| vec![Need::Cluster]), None)?;
-        let WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) = ask else { return Ok(()) };
+    fn name_author(
+        &self,
+        command: &mut Bytes,
+        verdict: Verdict,
+        has_authors: bool,
+        buffer: &mut BytesMut,
+    ) -> Result<(), Refused> {
         match has_author(command).map_err(|error| Refused::Invalid { because: error.to_string() })? {
             true if !self.is_node => {
                 return Err(Refused::Invalid { because: "only a node names the author of a write".to_owned() });
@@ -304,19 +312,16 @@ mod tests {
 
     use super::*;
 
+    fn by_prefixes(principal: &Principal, ask: &WireAsk) -> Result<Verdict, Refused> {
+        principal.permit(|| ask.policy().scope.needs(), None)
+    }
+
     fn prepared(mut ask: WireAsk, prefix: Option<&str>, has_authors: bool) -> Result<Bytes, &'static str> {
         let prefixes = prefix.map(|prefix| Prefixes::new([prefix]).unwrap());
         let principal = Principal::new(Default::default(), "shop".to_owned(), prefixes);
-        let connection = Connection {
-            principal,
-            is_node: false,
-            has_other_prefixes: false,
-            follows_members: false,
-            reads: VecDeque::new(),
-            writes: VecDeque::new(),
-            watches: BTreeSet::new(),
-        };
-        connection.prepare(&mut ask, has_authors, &mut BytesMut::new()).map_err(|refused| refused.code())?;
+        let mut clients = NativeClients::default();
+        clients.add(ClientId(1), principal, false);
+        clients.admit(ClientId(1), &mut ask, has_authors, by_prefixes).map_err(|refused| refused.code())?;
         Ok(if let WireAsk::Plain(RequestBody::Write(command)) = ask { command } else { Bytes::new() })
     }
 
@@ -344,7 +349,8 @@ mod tests {
         let (meter, mut clients) = (ClientMeter::default(), NativeClients::default());
         let (client, now, prefixes) = (ClientId(1), Time::default(), Prefixes::new(["shop/"]).ok());
         clients.add(client, Principal::new(meter.counter("shop"), "shop".to_owned(), prefixes), false);
-        clients.admit(now, client, &mut vec![WireRequest { id: 1, ask: write(deletion()) }], true);
+        clients.receive(now, client, &mut vec![WireRequest { id: 1, ask: write(deletion()) }]);
+        clients.admit(client, &mut write(deletion()), true, by_prefixes).unwrap_err();
         assert_eq!((meter.loads()[0].requests, meter.loads()[0].writes), (1, 0));
         clients.note_answered(now, client, &Response { id: 1, answer: Answer::Refused(Refused::Busy) }.into());
         assert_eq!(meter.render("", &clients.durations, &[]), meter.render("", &Durations::default(), &[]));
@@ -359,7 +365,7 @@ mod tests {
             let keys = raftctl_kv::api::Keys::One(Vec::new());
             let watch = RequestBody::Watch { keys, after: Index(0), previous: false, wait: Default::default() };
             let mut requests = (0..33_000).map(|id| WireRequest { id, ask: WireAsk::Plain(watch.clone()) }).collect();
-            clients.admit(Time::default(), ClientId(client), &mut requests, true);
+            clients.receive(Time::default(), ClientId(client), &mut requests);
             requests.len()
         };
         let placed = [(1, "a"), (2, "a"), (3, "b"), (4, "c")].map(|(client, name)| leak(&mut clients, client, name));

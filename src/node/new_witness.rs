@@ -8,7 +8,7 @@ use core::future::Future;
 use core::time::Duration;
 
 use raftctl_client::{Client, ClientError, ClientOptions, Endpoint};
-use raftctl_kv::api::{AdministrationAnswer, Answer, ClientId, Refused, Response, Right};
+use raftctl_kv::api::{AdministrationAnswer, Answer, ClientId, Refused, Response};
 use raftctl_raft::{Change, NodeId, Time, WitnessId, WitnessState};
 use raftctl_replica::{ChangeOutcome, ChangeTicket};
 use raftctl_witness::{ANSWER_TIME_MAX, WitnessAddress, WitnessError, WitnessStore};
@@ -104,22 +104,14 @@ async fn probe(other: ClientOptions, address: String, marker: u32) -> Result<boo
 impl EventLoop {
     /// Handles an administrator's request for another witness, or for none.
     pub fn take_witness_request(&mut self, now: Time, client: ClientId, id: u64, address: &str) {
-        self.counts.requests.add("administration", 1);
-        let is_allowed = self.membership.access.authorize(client, Right::Administer);
-        if let Err(because) = is_allowed.and_then(|()| self.begin_with_witness(now, client, id, address)) {
+        if let Err(because) = self.begin_with_witness(now, client, id, address) {
             self.answer(client, Response { id, answer: Answer::Refused(because) });
         }
     }
 
     /// Handles the leader's request to answer its marker.
     pub fn take_witness_probe(&mut self, client: ClientId, id: u64, address: &str, marker: u32) {
-        self.counts.requests.add("administration", 1);
-        let leader = self.replica.core().leader();
-        let wanted = match leader.is_some_and(|leader| self.membership.access.is_node(client, leader)) {
-            true => self.wanted_witness(client, id, address),
-            false => Err(Refused::Denied { because: "only its leader may send this request to a node".to_owned() }),
-        };
-        match wanted {
+        match self.wanted_witness(client, id, address) {
             Ok((wanted, store)) => {
                 let work = async move { store.answer_marker(marker).await.map(|()| Step::Probed).map_err(refusal) };
                 self.new_witness.begin(wanted, work);

@@ -3,7 +3,7 @@
 
 use core::sync::atomic::{AtomicBool, Ordering};
 use std::net::IpAddr;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use bytes::BytesMut;
 use raftctl_kv::api::Refused;
@@ -136,11 +136,16 @@ impl Principal {
 
     /// None if the client may use all keys.
     pub fn prefixes(&self) -> Option<Prefixes> {
-        self.prefixes.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.limit().clone()
+    }
+
+    /// As `prefixes`, without a copy.
+    pub(crate) fn limit(&self) -> RwLockReadGuard<'_, Option<Prefixes>> {
+        self.prefixes.read().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn is_limited(&self) -> bool {
-        self.prefixes.read().unwrap_or_else(PoisonError::into_inner).is_some()
+        self.limit().is_some()
     }
 
     pub fn set_prefixes(&self, prefixes: Option<Prefixes>) {
@@ -152,19 +157,21 @@ impl Principal {
     /// # Errors
     /// The prefixes do not allow the request.
     pub fn permit(&self, needs: impl FnOnce() -> Vec<Need>, leases: Option<&Leases>) -> Result<Verdict, Refused> {
-        let prefixes = self.prefixes.read().unwrap_or_else(PoisonError::into_inner);
-        let Some(prefixes) = &*prefixes else { return Ok(Verdict::Allowed) };
+        let limit = self.limit();
+        let Some(prefixes) = &*limit else { return Ok(Verdict::Allowed) };
         let needs = needs();
-        match prefixes.decide(&needs, leases) {
-            verdict @ (Verdict::Allowed | Verdict::DependsOnLeases) => Ok(verdict),
-            _ => {
-                let is_denied = |need: &&Need| prefixes.decide(core::slice::from_ref(*need), leases) == Verdict::Denied;
-                let wanted = needs.iter().find(is_denied).map(wanted_text).unwrap_or_default();
-                let has_star = prefixes.to_vec().iter().any(|prefix| prefix.contains('*'));
-                let hint = if has_star { "; a `*` in a prefix is not a wildcard" } else { "" };
-                let because = format!("{} is limited to keys that begin with {prefixes}{wanted}{hint}", self.name);
-                Err(Refused::Denied { because })
-            }
+        let verdict = prefixes.decide(&needs, leases);
+        if verdict == Verdict::Denied { Err(self.outside_prefixes(prefixes, &needs, leases)) } else { Ok(verdict) }
+    }
+
+    /// The refusal of a request that the prefixes do not allow.
+    pub(crate) fn outside_prefixes(&self, prefixes: &Prefixes, needs: &[Need], leases: Option<&Leases>) -> Refused {
+        let is_denied = |need: &&Need| prefixes.decide(core::slice::from_ref(*need), leases) == Verdict::Denied;
+        let wanted = needs.iter().find(is_denied).map(wanted_text).unwrap_or_default();
+        let has_star = prefixes.to_vec().iter().any(|prefix| prefix.contains('*'));
+        let hint = if has_star { "; a `*` in a prefix is not a wildcard" } else { "" };
+        Refused::Denied {
+            because: format!("{} is limited to keys that begin with {prefixes}{wanted}{hint}", self.name),
         }
     }
 

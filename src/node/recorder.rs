@@ -19,7 +19,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use jiff::Timestamp;
 use raftctl_kv::api::{
-    Answer, ClientId, CutLinks, InjectedFaults, Refused, Response, Right, STORY_WAIT_MAX, StoryPlace, StoryRequest,
+    Answer, ClientId, CutLinks, InjectedFaults, Refused, Response, STORY_WAIT_MAX, StoryPlace, StoryRequest,
 };
 use raftctl_kv::codec::client::{WireAnswer, WireResponse};
 use raftctl_observe::{Level, LogFile, file_thread, severity};
@@ -607,15 +607,11 @@ fn kind_of(event: &Record) -> String {
 impl EventLoop {
     /// Handles a client's request for recent events.
     pub(crate) fn take_story_request(&mut self, now: Time, client: ClientId, id: u64, request: StoryRequest) {
-        self.counts.requests.add("status", 1);
-        let config = self.replica.core().config();
-        let refused = match self.membership.access.judge_right(client, Right::Read, config) {
-            Err(because) => Some(because),
-            Ok(()) if request.detailed && !self.story.is_local_cluster => {
-                let because = "messages can only be followed at nodes started by `cluster up`".to_owned();
-                Some(Refused::Invalid { because })
-            }
-            Ok(()) => (self.story.waiting.len() >= WAITING_MAX).then_some(Refused::Busy),
+        let refused = if request.detailed && !self.story.is_local_cluster {
+            let because = "messages can only be followed at nodes started by `cluster up`".to_owned();
+            Some(Refused::Invalid { because })
+        } else {
+            (self.story.waiting.len() >= WAITING_MAX).then_some(Refused::Busy)
         };
         if let Some(because) = refused {
             return self.answer(client, Response { id, answer: Answer::Refused(because) });

@@ -1,4 +1,4 @@
-//! The way of native requests through the scheduler for fair shares.
+//! The way of native requests through the scheduler for fair shares, and then through admission to their handlers.
 
 use std::collections::BTreeMap;
 
@@ -31,8 +31,7 @@ impl Scheduling {
 
 impl EventLoop {
     pub(crate) fn take_requests(&mut self, now: Time, wall: u64, client: ClientId, mut requests: Vec<WireRequest>) {
-        let has_authors = self.replica.core().config().entry_version >= ENTRY_VERSION_OF_AUTHORS;
-        for refusal in self.native_clients.admit(now, client, &mut requests, has_authors) {
+        for refusal in self.native_clients.receive(now, client, &mut requests) {
             self.answer(client, refusal);
         }
         let Some(principal) = self.native_clients.principal(client) else { return };
@@ -42,7 +41,7 @@ impl EventLoop {
         let name = if is_node {
             requests.iter().find_map(command_of).and_then(author_of)
         } else {
-            requests.iter().any(is_about_keys).then_some(principal.name.as_str())
+            requests.iter().any(|request| request.ask.policy().scope.has_keys()).then_some(principal.name.as_str())
         };
         let gate = &self.services.principals.gate;
         if requests.iter().any(is_renewal) {
@@ -84,17 +83,28 @@ impl EventLoop {
         }
     }
 
+    /// This comes after the wait for a fair share, because the client may have lost rights meanwhile.
+    fn admit(&mut self, client: ClientId, ask: &mut WireAsk) -> Result<(), Refused> {
+        let (core, access) = (self.replica.core(), &self.membership.access);
+        let has_authors = core.config().entry_version >= ENTRY_VERSION_OF_AUTHORS;
+        self.native_clients.admit(client, ask, has_authors, |principal, ask| {
+            let policy = ask.policy();
+            self.counts.requests.add(policy.kind, 1);
+            access.judge(client, principal, policy, core)
+        })?;
+        self.old_volume_refusal().filter(|_| ask.policy().scope.has_keys()).map_or(Ok(()), Err)
+    }
+
     fn take_wire_request(&mut self, now: Time, wall: u64, client: ClientId, request: WireRequest) {
-        if let Some(because) = self.old_volume_refusal().filter(|_| is_about_keys(&request)) {
-            return self.answer(client, Response { id: request.id, answer: Answer::Refused(because) });
+        let WireRequest { id, mut ask } = request;
+        if let Err(because) = self.admit(client, &mut ask) {
+            return self.answer(client, Response { id, answer: Answer::Refused(because) });
         }
-        let WireRequest { id, ask } = request;
         match ask {
             // Its answer would be refused, so it gets no read round.
             WireAsk::Plain(RequestBody::Read { query: Query::Scan { .. }, .. })
                 if self.transport.client_flow(client).is_some_and(|flow| flow.is_behind()) =>
             {
-                self.counts.requests.add("read", 1);
                 self.answer(client, Response { id, answer: Answer::Refused(Refused::Busy) });
             }
             WireAsk::Plain(ask) => self.take_request(now, wall, client, Request { id, ask }),
@@ -126,9 +136,4 @@ fn command_of(request: &WireRequest) -> Option<&[u8]> {
 
 fn is_renewal(request: &WireRequest) -> bool {
     command_of(request).is_some_and(|command| WriteKind::of(command) == WriteKind::Renewal)
-}
-
-fn is_about_keys(request: &WireRequest) -> bool {
-    use RequestBody::{Read, Traced, Watch, Write};
-    matches!(request.ask, WireAsk::Plain(Write(_) | Traced(_) | Read { .. } | Watch { .. }) | WireAsk::Query(_))
 }

@@ -436,7 +436,7 @@ impl EventLoop {
 
 impl<T> View<T> {
     /// The same view with other content.
-    fn with<U>(&self, content: U) -> View<U> {
+    pub fn with<U>(&self, content: U) -> View<U> {
         let View { at, etcd_revision, term, program_calls_given_up_to, ref users, .. } = *self;
         View { at, etcd_revision, term, program_calls_given_up_to, users: users.clone(), content }
     }

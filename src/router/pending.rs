@@ -1,8 +1,9 @@
 //! The open requests: a slab whose keys are the ids of the requests. So the request of an answer is found without a
 //! search, and an answer to an earlier attempt finds none.
 
-use raftctl_kv::api::{Administration, Consistency, RequestBody};
+use raftctl_kv::api::{Consistency, RequestBody};
 use raftctl_kv::codec::client::WireAsk;
+use raftctl_kv::codec::client::policy::Effect;
 use raftctl_raft::{NodeId, Time};
 
 use crate::error::Cause;
@@ -53,29 +54,7 @@ pub(crate) struct Pending<T> {
 impl<T> Pending<T> {
     /// Whether executing the request twice could have a second effect.
     pub fn has_effect(&self) -> bool {
-        match &self.ask {
-            WireAsk::Plain(ask) => matches!(
-                ask,
-                RequestBody::Write(_)
-                    | RequestBody::Traced(_)
-                    | RequestBody::Transfer { .. }
-                    // Each time, the leader makes another authority.
-                    | RequestBody::Administer(Administration::Succeed)
-            ),
-            // The caller reads the settings again before it repeats such a request.
-            WireAsk::ChangeSettings(_) => true,
-            WireAsk::SetWitness(_)
-            | WireAsk::Declare(_)
-            | WireAsk::Keep(_)
-            | WireAsk::CheckWitness
-            | WireAsk::ListClients
-            | WireAsk::ShareClients(_)
-            | WireAsk::ProbeWitness { .. }
-            | WireAsk::Query(_)
-            | WireAsk::Story(_)
-            | WireAsk::InjectFaults(_)
-            | WireAsk::ReadFile(_) => false,
-        }
+        self.ask.policy().effect == Effect::EachTime
     }
 
     /// Takes a write out of its session, so that it can get a number in another one.
@@ -116,14 +95,7 @@ impl<T> Pending<T> {
 
     /// Whether the request changes anything. That includes changes of members, which the client may repeat.
     pub fn is_change(&self) -> bool {
-        let is_repeatable = matches!(
-            self.ask,
-            WireAsk::Plain(RequestBody::Administer(Administration::Change(_) | Administration::Renew))
-                | WireAsk::SetWitness(_)
-                | WireAsk::Declare(_)
-                | WireAsk::Keep(_)
-        );
-        self.has_effect() || is_repeatable
+        self.ask.policy().effect != Effect::Nothing
     }
 
     /// Whether the request may have been applied, or may still be, if the client gives it up now.

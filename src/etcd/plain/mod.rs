@@ -14,7 +14,7 @@ use hyper::body::Incoming;
 use hyper::header::{ACCEPT, ALLOW, CONTENT_TYPE, ETAG, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
 use raftctl_etcd_protocol::Failure;
-use raftctl_kv::api::{Consistency, KeyChange, Right, State};
+use raftctl_kv::api::{KeyChange, Right, State};
 use raftctl_kv::codec::text::json::in_one_line;
 use raftctl_kv::codec::text::transaction::{self, TransactionText};
 use raftctl_kv::codec::text::values::{ItemView, as_text, item_of, mark_base64};
@@ -39,7 +39,7 @@ use crate::json;
 use crate::logins::Login;
 use crate::progress::Progress;
 use crate::service::{CALL_TIME_MAX, Call, Service};
-use crate::users::permit_read;
+use crate::state_access::permit_read;
 use crate::writes::Written;
 use parsing::{Options, condition, decoded, encoded, is_known};
 
@@ -171,12 +171,8 @@ impl KeyRequest<'_> {
         }
         let key = self.take_key()?;
         self.options.end()?;
-        let read = |consistency: Consistency, least: Index| {
-            self.service.turn.entry(self.login.connection(), key.clone(), consistency, least.max(at_least))
-        };
         let pass = self.login.turn(Work::GET.stale_if(is_stale)).await;
-        let view = self.service.reads.view(is_stale, read).await?;
-        permit_read(view.users.as_ref(), &self.login, &KeyRange::one(&key[..]))?;
+        let view = self.service.entry(&self.login, &KeyRange::one(key), at_least, is_stale).await?;
         let Some((entry, _)) = view.content else {
             let body = json!({"error": "there is no such key", "at": view.at.0});
             return Err(Refusal { status: StatusCode::NOT_FOUND, body });
@@ -207,12 +203,9 @@ impl KeyRequest<'_> {
         if let Some(after) = after.filter(|after| *after >= self.key) {
             query.keys.key = [&after[..], &[0]].concat();
         }
-        let read = |consistency: Consistency, least: Index| {
-            self.service.turn.state_for(self.login.connection(), consistency, least.max(at_least))
-        };
         let pass = self.login.turn(Work::QUERY.stale_if(is_stale)).await;
-        let view = self.service.reads.view(is_stale, read).await?;
-        permit_read(view.users.as_ref(), &self.login, &query.keys)?;
+        let view =
+            self.service.state_for(&self.login, at_least, is_stale).await?.permit_keys(&self.login, &query.keys)?;
         let (state, part) = (view.content, query.clone());
         let is_long = ReadCost::new(state.map()).and_keys(&query.keys).is_long();
         let found = self.service.compute(is_long, move || state.map().range_part(&part, 0, PART_BYTES_MAX)).await?;

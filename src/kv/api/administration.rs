@@ -4,7 +4,7 @@ use core::fmt;
 
 use raftctl_raft::{Change, ChangeRefusal, Config, LogId, NodeId, Settings, TrustChange};
 
-use super::{Refused, RequestBody};
+use super::Refused;
 
 /// A request about the cluster itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -117,26 +117,6 @@ pub enum Right {
     Read,
     Write,
     Administer,
-}
-
-impl RequestBody {
-    /// The right that a client needs for this request.
-    pub fn right(&self) -> Right {
-        match self {
-            RequestBody::Read { .. }
-            | RequestBody::Watch { .. }
-            | RequestBody::Status
-            | RequestBody::Metrics
-            | RequestBody::Administer(Administration::Config) => Right::Read,
-            RequestBody::Write(_) | RequestBody::Traced(_) => Right::Write,
-            RequestBody::Snapshot { .. }
-            | RequestBody::SnapshotPart { .. }
-            | RequestBody::Transfer { .. }
-            | RequestBody::Cut { .. }
-            | RequestBody::Heal { .. }
-            | RequestBody::Administer(_) => Right::Administer,
-        }
-    }
 }
 
 impl From<MemberChange> for Change {

@@ -13,7 +13,7 @@ mod administration;
 mod conversions;
 mod facts;
 mod messages;
-mod needs;
+pub mod policy;
 mod query;
 pub mod released;
 mod status;

@@ -155,7 +155,11 @@ impl StateMachine {
         self.map().leases().keys_of(id).try_for_each(|key| users.permit(name, access, &KeyRange::one(key)))
     }
 
-    fn permit_need(&self, users: &Users, name: &str, need: &Need) -> Result<(), UsersError> {
+    /// Checks one need of a user.
+    ///
+    /// # Errors
+    /// The roles of the user do not allow it.
+    pub fn permit_need(&self, users: &Users, name: &str, need: &Need) -> Result<(), UsersError> {
         match need {
             Need::Keys(access, keys) => users.permit(name, *access, keys),
             Need::Lease(access, id) => self.permit_lease(users, name, *access, *id),

@@ -108,10 +108,14 @@ impl ClientRole {
     }
 
     pub fn may(self, right: Right) -> bool {
+        right <= self.highest_right()
+    }
+
+    pub fn highest_right(self) -> Right {
         match self {
-            ClientRole::Admin => true,
-            ClientRole::Client => right <= Right::Write,
-            ClientRole::Reader => right == Right::Read,
+            ClientRole::Admin => Right::Administer,
+            ClientRole::Client => Right::Write,
+            ClientRole::Reader => Right::Read,
         }
     }
 

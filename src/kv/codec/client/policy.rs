@@ -1,0 +1,163 @@
+//! The policy of each request of the native protocol. Nodes admit requests by it, and clients repeat them by it.
+//!
+//! The matches have no wildcard, and `Policy` has no default. So a new kind of request does not compile without its row.
+
+use raftctl_raft::NodeId;
+
+use super::{WireAsk, decode_query};
+use crate::api::{Administration, CertifyRequest, Keys, MemberChange, Query, RequestBody, Right};
+use crate::codec::EntryError;
+use crate::codec::entry::decode_command;
+use crate::state_machine::{Access, KeyRange, Need};
+
+#[derive(Clone, Copy, Debug)]
+pub struct Policy<'a> {
+    /// The label in the metrics.
+    pub kind: &'static str,
+    pub senders: Senders<'a>,
+    pub scope: Scope<'a>,
+    pub effect: Effect,
+}
+
+/// Who may send a request.
+#[derive(Clone, Copy, Debug)]
+pub enum Senders<'a> {
+    /// All clients, members, and nodes that may have joined since the receiver's configuration.
+    Readers,
+    /// Clients that may write, and members, which forward the writes of their etcd clients.
+    Writers,
+    Admins,
+    /// Admins, clients that are declared with `backups`, and members.
+    BackupReaders,
+    /// Admins, and the holder of the certificate that this request renews.
+    AdminsAndHolder(&'a CertifyRequest),
+    AdminsAndVoters,
+    AdminsAndNode(NodeId),
+    Members,
+    /// The leader of the receiver.
+    Leader,
+}
+
+/// The data that a request uses.
+#[derive(Clone, Copy, Debug)]
+pub enum Scope<'a> {
+    /// Nothing that a limited identity may not know.
+    Public,
+    Cluster,
+    Key(&'a [u8]),
+    Prefix(&'a [u8]),
+    /// The keys and leases in this encoded command.
+    Command(&'a [u8]),
+    /// The keys and leases in this encoded query.
+    Query(&'a bytes::Bytes),
+}
+
+/// What a request changes in the cluster, which decides whether a client may send it again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Effect {
+    Nothing,
+    Idempotent,
+    /// A second attempt could have a second effect.
+    EachTime,
+}
+
+impl WireAsk {
+    #[inline]
+    pub fn policy(&self) -> Policy<'_> {
+        use Effect::{EachTime, Idempotent, Nothing};
+        use Scope::{Cluster, Public};
+        use Senders::{Admins, BackupReaders, Leader, Members, Readers};
+        let (kind, senders, scope, effect) = match self {
+            WireAsk::Plain(body) => return policy_of(body),
+            WireAsk::Query(question) => ("read", Readers, Scope::Query(question), Nothing),
+            // The caller reads the settings again before it repeats such a request.
+            WireAsk::ChangeSettings(_) => ("administration", Admins, Cluster, EachTime),
+            WireAsk::SetWitness(_) | WireAsk::Declare(_) | WireAsk::Keep(_) => {
+                ("administration", Admins, Cluster, Idempotent)
+            }
+            WireAsk::ProbeWitness { .. } => ("administration", Leader, Cluster, Nothing),
+            WireAsk::CheckWitness => ("status", Readers, Public, Nothing),
+            WireAsk::Story(_) | WireAsk::ListClients => ("status", Readers, Cluster, Nothing),
+            WireAsk::ShareClients(_) => ("status", Members, Cluster, Nothing),
+            WireAsk::InjectFaults(_) => ("cut", Admins, Cluster, Nothing),
+            // The files of the log have all keys.
+            WireAsk::ReadFile(_) => ("snapshot", BackupReaders, Cluster, Nothing),
+        };
+        Policy { kind, senders, scope, effect }
+    }
+}
+
+#[inline]
+fn policy_of(body: &RequestBody) -> Policy<'_> {
+    use Administration::{AuthorityKey, Certify, Change, Config, Renew, Sign, Succeed};
+    use Effect::{EachTime, Idempotent, Nothing};
+    use RequestBody::{
+        Administer, Cut, Heal, Metrics, Read, Snapshot, SnapshotPart, Status, Traced, Transfer, Watch, Write,
+    };
+    use Scope::{Cluster, Public};
+    use Senders::{Admins, AdminsAndHolder, AdminsAndNode, AdminsAndVoters, BackupReaders, Readers, Writers};
+    let (senders, scope, effect) = match body {
+        Write(command) | Traced(command) => (Writers, Scope::Command(command), EachTime),
+        Read { query: Query::Get { key }, .. } | Watch { keys: Keys::One(key), .. } => {
+            (Readers, Scope::Key(key), Nothing)
+        }
+        Read { query: Query::Scan { prefix, .. }, .. } | Watch { keys: Keys::Prefix(prefix), .. } => {
+            (Readers, Scope::Prefix(prefix), Nothing)
+        }
+        // Every client must find the members and the leader.
+        Status | Administer(Config) => (Readers, Public, Nothing),
+        Metrics => (Readers, Cluster, Nothing),
+        Snapshot { .. } | SnapshotPart { .. } => (BackupReaders, Cluster, Nothing),
+        Transfer { .. } | Administer(Succeed) => (Admins, Cluster, EachTime),
+        Cut { .. } | Heal { .. } | Administer(Sign(_)) => (Admins, Cluster, Nothing),
+        // A limited identity is never an admin, so it can only get a copy of its own certificate.
+        Administer(Certify(request)) => (AdminsAndHolder(request), Public, Nothing),
+        Administer(AuthorityKey) => (AdminsAndVoters, Cluster, Nothing),
+        Administer(Change(MemberChange::Remove(id))) => (AdminsAndNode(*id), Cluster, Idempotent),
+        Administer(Change(_) | Renew) => (Admins, Cluster, Idempotent),
+    };
+    Policy { kind: body.kind(), senders, scope, effect }
+}
+
+impl RequestBody {
+    /// The right that a client needs for this request.
+    pub fn right(&self) -> Right {
+        policy_of(self).senders.right().unwrap_or(Right::Administer)
+    }
+}
+
+impl Senders<'_> {
+    /// The right that is enough for a client; none if only nodes may send the request.
+    pub fn right(self) -> Option<Right> {
+        match self {
+            Senders::Readers => Some(Right::Read),
+            Senders::Writers => Some(Right::Write),
+            Senders::Admins
+            | Senders::BackupReaders
+            | Senders::AdminsAndHolder(_)
+            | Senders::AdminsAndVoters
+            | Senders::AdminsAndNode(_) => Some(Right::Administer),
+            Senders::Members | Senders::Leader => None,
+        }
+    }
+}
+
+impl Scope<'_> {
+    pub fn has_keys(self) -> bool {
+        !matches!(self, Scope::Public | Scope::Cluster)
+    }
+
+    /// What the prefixes of an identity must allow.
+    pub fn needs(self) -> Vec<Need> {
+        // A request that cannot be decoded could mean anything.
+        let anything = |_: EntryError| vec![Need::Cluster];
+        match self {
+            Scope::Public => Vec::new(),
+            Scope::Cluster => vec![Need::Cluster],
+            Scope::Key(key) => vec![Need::Keys(Access::Read, KeyRange::one(key))],
+            Scope::Prefix(prefix) => vec![Need::Keys(Access::Read, KeyRange::prefix(prefix))],
+            Scope::Command(command) => decode_command(command).map_or_else(anything, |write| write.needs()),
+            Scope::Query(query) => decode_query(query).map_or_else(anything, |asked| Need::of_query(&asked.query)),
+        }
+    }
+}
