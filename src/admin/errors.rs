@@ -3,8 +3,7 @@
 use raftctl_client::{Cause, ClientError};
 use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_kv::api::ChangeProblem;
-use raftctl_kv::api::clients::QUOTA_REASON;
+use raftctl_kv::api::{ChangeProblem, Reason};
 
 /// Advice for silent nodes, besides starting them.
 pub const OPEN_THE_PORT: &str = "that firewalls allow TCP or UDP to the port of a node";
@@ -48,7 +47,7 @@ pub fn failure(what: &str, error: &ClientError) -> Failure {
         ClientError::Invalid { .. } => {
             Failure::new(Code::InvalidRequest, format!("{what} was refused")).because_node_says(error)
         }
-        ClientError::Forbidden { because } if because.starts_with(QUOTA_REASON) => {
+        ClientError::Forbidden { because } if Reason::Quota.is_in(because) => {
             Failure::new(Code::PermissionDenied, format!("{what} is not allowed"))
                 .because(error)
                 .fix(("delete keys of this client, or raise its `quota`; an admin sees its use with ", raftctl("top")))

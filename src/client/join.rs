@@ -3,6 +3,7 @@
 
 use std::time::{Duration, Instant};
 
+use raftctl_kv::api::Reason;
 use raftctl_kv::codec::join::{Admitted, JoinAnswer, JoinRequest};
 use raftctl_kv::codec::token::Token;
 use raftctl_raft::{ClusterId, ENTRY_VERSION_NEWEST, StorageId};
@@ -64,10 +65,10 @@ pub enum JoinRefusal {
 }
 
 impl RefusedToJoin {
-    /// The meaning of the reason in `Refused`, which nodes send only as text; none for all other errors.
+    /// The meaning of the reason in `Refused`; none for all other errors.
     pub fn refusal(&self) -> Option<JoinRefusal> {
         match self {
-            RefusedToJoin::Refused { because } if because.contains("--replace") => Some(JoinRefusal::NameTaken),
+            RefusedToJoin::Refused { because } if Reason::NameTaken.is_in(because) => Some(JoinRefusal::NameTaken),
             RefusedToJoin::Refused { .. } => Some(JoinRefusal::Other),
             _ => None,
         }

@@ -12,8 +12,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use raftctl_client::{Aim, Call, Cause, Client, ClientError, ClientOptions, Endpoint, REQUESTS_OPEN_MAX, Reply};
 use raftctl_etcd_protocol::Failure;
-use raftctl_kv::api::clients::QUOTA_REASON;
-use raftctl_kv::api::{Answer, NodeStatus, RequestBody};
+use raftctl_kv::api::{Answer, NodeStatus, Reason, RequestBody};
 use raftctl_kv::state_machine::Outcome;
 use raftctl_node::{EtcdSetup, MemberAddress, Pass};
 use raftctl_observe::{EtcdLimit, EtcdMeter, Level};
@@ -132,7 +131,7 @@ impl Writes {
                 failed.0.take();
                 Ok(Written { revision, term, outcome })
             }
-            Ok(Err(ClientError::Forbidden { because })) if because.starts_with(QUOTA_REASON) => {
+            Ok(Err(ClientError::Forbidden { because })) if Reason::Quota.is_in(&because) => {
                 // The cluster is healthy, so etcd's alert about failed proposals must not fire.
                 failed.0.take();
                 Err(login.refuse(Failure::QUOTA_EXCEEDED, because))

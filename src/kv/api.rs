@@ -20,6 +20,7 @@ mod files;
 pub mod judgement;
 mod problem_kind;
 pub mod problems;
+mod reasons;
 mod states;
 mod story;
 
@@ -36,6 +37,7 @@ pub use judgement::{Judgement, MemberHealth};
 pub use problem_kind::ProblemKind;
 #[doc(inline)]
 pub use raftctl_diagnostic::advice;
+pub use reasons::Reason;
 pub use states::{MemberKind, NodeState};
 pub use story::{StoryPlace, StoryRequest};
 

@@ -14,7 +14,7 @@ use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
-use raftctl_kv::api::{Answer, Consistency, DAMAGE_REASON, RequestBody};
+use raftctl_kv::api::{Answer, Consistency, Reason, RequestBody};
 use raftctl_kv::codec::Settings;
 use raftctl_kv::codec::etcd_backup::EtcdBackupError;
 use raftctl_node::wall_ms;
@@ -59,7 +59,7 @@ pub async fn fetch(
         let fetched = fetch_from_any(context, &mut client, node.is_some(), path).await;
         let may_succeed_later = match &fetched {
             Err(failure) if failure.code != Code::Unwritable && Instant::now() < deadline => {
-                failure.cause.as_ref().is_some_and(|cause| cause.contains(DAMAGE_REASON))
+                failure.cause.as_ref().is_some_and(|cause| Reason::Damage.is_in(cause))
                     || has_repair_since(&mut client, began_ms).await
             }
             _ => false,

@@ -16,7 +16,7 @@ use raftctl_cluster::place;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, MemberChange, RequestBody};
+use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, MemberChange, Reason, RequestBody};
 use raftctl_kv::codec::token::Token;
 use raftctl_raft::{Config, NodeId, StorageId, may_have_authority_key};
 use raftctl_recovery::running_nodes::TIMEOUT;
@@ -111,7 +111,11 @@ pub fn prepare(context: &Context, token: &Token, place: &Place, timeout: Duratio
     };
     let member = remote::block_on_request("joining", async {
         let on_wait = |because: &str| {
-            let hint = if needs_signature(because) { "; run that in another terminal while this waits" } else { "" };
+            let hint = if Reason::AwaitsSignature.is_in(because) {
+                "; run that in another terminal while this waits"
+            } else {
+                ""
+            };
             context.printer.note(format_args!("waiting: {because}{hint}"));
         };
         join(token, &newcomer, timeout, on_wait).await.map_err(|error| not_admitted(token, &error))
@@ -373,11 +377,6 @@ fn choose_advertised(token: &Token, wanted: Option<&str>, listen: SocketAddr) ->
     Ok(listen.to_string())
 }
 
-/// Nodes send the reason for a wait only as text.
-fn needs_signature(because: &str) -> bool {
-    because.contains("cert sign")
-}
-
 fn not_admitted(token: &Token, error: &RefusedToJoin) -> Failure {
     match error {
         RefusedToJoin::Unreachable(cause) if cause.is_about_time() => clocks_differ(cause),
@@ -410,7 +409,7 @@ fn not_admitted(token: &Token, error: &RefusedToJoin) -> Failure {
         RefusedToJoin::Refused { .. } => Failure::new(Code::JoinRejected, "the cluster rejected this node")
             .because(error)
             .fix(("create a new token with ", raftctl("token create"), ", on a machine with an admin identity")),
-        RefusedToJoin::Late { because } if needs_signature(because) => {
+        RefusedToJoin::Late { because } if Reason::AwaitsSignature.is_in(because) => {
             Failure::new(Code::JoinTimeout, "the certificate of the new node was not signed in time")
                 .cause("the admin keeps the CA key, and must sign while this command waits")
                 .fix((

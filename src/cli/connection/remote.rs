@@ -22,7 +22,7 @@ use raftctl_cluster::{check, place, process, renew, supervisor};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_hosts::tunnel::{AGENT, SavedHost};
-use raftctl_kv::api::{Answer, Consistency, Item, MemberStatus, RequestBody};
+use raftctl_kv::api::{Answer, Consistency, Item, MemberStatus, Reason, RequestBody};
 use raftctl_kv::state_machine::{Command, Operation};
 use raftctl_pods::kubernetes::StatefulSet;
 use raftctl_raft::{Index, NodeId};
@@ -582,7 +582,9 @@ async fn identify_on_hosts(
     identify_all(context, target, identity).await.map_err(|failure| match failure.code {
         Code::NoEffect => failure.fix(("if its nodes are stopped: ", raftctl("cluster start"))),
         // A client that was removed on purpose is not told how to become an admin.
-        Code::CertificateRefused if failure.cause.as_ref().is_some_and(|cause| cause.contains("`clients:`")) => failure,
+        Code::CertificateRefused if failure.cause.as_ref().is_some_and(|cause| Reason::Undeclared.is_in(cause)) => {
+            failure
+        }
         Code::CertificateRefused if target.identity == saved.identity => failure.fix((
             "to get a new identity over SSH: ",
             raftctl("cluster status").with("FILE"),

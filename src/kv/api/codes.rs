@@ -28,7 +28,7 @@ pub enum Unavailability {
 }
 
 impl Unavailability {
-    /// The meaning of the reason in `Refused::Unavailable`. No other code looks at that text.
+    /// The meaning of the reason in `Refused::Unavailable`.
     pub const fn of_reason(because: &str) -> Unavailability {
         if starts_with(because, MEMORY_REASON) {
             Unavailability::Memory

@@ -31,7 +31,7 @@ use super::EntryError;
 use super::convert::Convert;
 use super::frame::{FRAME_LENGTH_BYTES, FrameError, append_frame};
 use crate::api::{
-    Answer, FaultRequest, FilePart, KEY_SIZE_MAX, NodeFacts, Refused, RequestBody, Response, SettingsChange,
+    Answer, FaultRequest, FilePart, KEY_SIZE_MAX, NodeFacts, Reason, Refused, RequestBody, Response, SettingsChange,
     StoryRequest,
 };
 
@@ -230,11 +230,12 @@ pub fn encode_response(response: impl Into<WireResponse>, messages: u8, out: &mu
     if messages == released::VERSION {
         answer = WireAnswer::Plain(released::answer_for_client(answer));
     }
+    let reason = if let WireAnswer::Plain(Answer::Refused(refused)) = &answer { refused.reason() } else { None };
     let mut answer = answer.to_message();
     if let AnswerMessage::Status(status) = &mut answer {
         status.facts = facts.map(|facts| Box::new(facts_to_message(*facts)));
     }
-    put_message(id, &ResponseMessage { answer: Some(answer) }, out);
+    put_message(id, &ResponseMessage { answer: Some(answer), reason: Reason::number(reason) }, out);
 }
 
 /// Takes the next response from the front of `buffer`; none until all of it has arrived.
@@ -271,7 +272,12 @@ fn decode_answer(body: Bytes) -> Result<(WireAnswer, Option<Box<NodeFacts>>), St
         Some(AnswerMessage::Status(status)) => status.facts.take(),
         _ => None,
     };
-    let answer = message.answer.ok_or(EntryError::UnknownCommand).and_then(WireAnswer::from_message);
+    let mut answer = message.answer.ok_or(EntryError::UnknownCommand).and_then(WireAnswer::from_message);
+    if let Ok(WireAnswer::Plain(Answer::Refused(Refused::Unavailable { because } | Refused::Denied { because }))) =
+        &mut answer
+    {
+        Reason::add_to(because, message.reason);
+    }
     let facts = facts.map(|facts| facts_from_message(*facts).map(Box::new)).transpose();
     let answer = answer.and_then(|answer| Ok((answer, facts?)));
     answer.map_err(|error| unreadable("response", &error))
@@ -509,6 +515,22 @@ mod tests {
         ];
         let later = later.into_iter().map(|ask| WireRequest { id: 99, ask });
         requests().into_iter().map(WireRequest::from).chain(later)
+    }
+
+    #[test]
+    fn the_reason_of_a_refusal_arrives_from_older_nodes_and_whatever_its_text() {
+        let refusal = |text: &str| Answer::Refused(Refused::Unavailable { because: text.to_owned() });
+        let mut sent = BytesMut::new();
+        encode_response(Response { id: 1, answer: refusal("not enough memory: n1") }, MESSAGES_VERSION, &mut sent);
+        assert_eq!(ResponseMessage::decode(&sent[FRAME_LENGTH_BYTES + ID_BYTES..]).unwrap().reason, 1);
+        let memory = Some(Reason::Memory);
+        for (text, reason, expected) in
+            [("not enough memory: n1", 0, memory), ("n1 is full", 1, memory), ("new", 99, None)]
+        {
+            let message = ResponseMessage { answer: Some(refusal(text).to_message()), reason };
+            let (answer, _) = decode_answer(message.encode_to_vec().into()).unwrap();
+            assert!(matches!(answer, WireAnswer::Plain(Answer::Refused(refused)) if refused.reason() == expected));
+        }
     }
 
     #[test]

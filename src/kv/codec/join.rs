@@ -7,7 +7,7 @@ use raftctl_raft::{Index, InvitationId, NodeId, StorageId};
 use super::convert::{Convert, convert};
 use super::entry::EntryError;
 use super::messages::{message, one_of};
-use crate::api::Certified;
+use crate::api::{Certified, Reason};
 
 /// The request of a node that wants to become a member.
 #[derive(Clone, PartialEq, Eq)]
@@ -76,13 +76,21 @@ impl JoinRequest {
 
 impl JoinAnswer {
     pub fn encode(&self) -> Vec<u8> {
-        AnswerMessage { kind: Some(self.clone().to_message()) }.encode_to_vec()
+        let reason = Reason::number(match self {
+            JoinAnswer::Later { because } => Reason::among(&[Reason::AwaitsSignature], because),
+            JoinAnswer::Refused { because } => Reason::among(&[Reason::NameTaken], because),
+            JoinAnswer::Admitted(_) | JoinAnswer::Elsewhere { .. } => None,
+        });
+        AnswerMessage { kind: Some(self.clone().to_message()), reason }.encode_to_vec()
     }
 
     /// # Errors
     /// The bytes are not an answer to a join request.
     pub fn decode(bytes: &[u8]) -> Result<JoinAnswer, EntryError> {
-        let kind = AnswerMessage::decode(bytes).map_err(malformed)?.kind;
+        let AnswerMessage { mut kind, reason } = AnswerMessage::decode(bytes).map_err(malformed)?;
+        if let Some(AnswerKind::Later(because) | AnswerKind::Refused(because)) = &mut kind {
+            Reason::add_to(because, reason);
+        }
         let unknown = || EntryError::Malformed("the answer is not known to this version".to_owned());
         JoinAnswer::from_message(kind.ok_or_else(unknown)?)
     }
@@ -128,6 +136,8 @@ message! { JoinRequest = RequestMessage {
 
 message! { AnswerMessage {
     kind: (oneof(AnswerKind), tags(1, 2, 3, 4)) Option<AnswerKind>,
+    /// The `Reason` of a refusal; zero for none.
+    reason: uint32 = 40,
 } }
 
 one_of! { AnswerKind {

@@ -138,6 +138,8 @@ message! { TransferMessage {
 
 message! { ResponseMessage {
     answer: (oneof(AnswerMessage), tags(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15)) Option<AnswerMessage>,
+    /// The `Reason` of a refusal; zero for none.
+    reason: uint32 = 40,
 } }
 
 one_of! { AnswerMessage {
