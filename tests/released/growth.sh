@@ -13,7 +13,7 @@ count() {
     find src -name '*.rs' ! -name '*_tests.rs' ! -name tests.rs ! -name testing.rs ! -path '*/tests/*' -o -name '*.js' | LC_ALL=C sort | xargs awk '
         FNR == 1 { split(FILENAME, parts, "/"); package = parts[3] ? parts[2] : "raftctl"; counts = 1 }
         /^#\[cfg\(test\)\]$/ { held = 1; next }
-        held && /^mod tests/ { counts = 0 }
+        held && /^mod tests \{/ { counts = 0 }
         { held = 0 }
         counts && NF { lines[package]++ }
         END { for (package in lines) print package, lines[package] }' | LC_ALL=C sort
