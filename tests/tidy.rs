@@ -23,6 +23,7 @@ const PAGES_ABOUT_CODE: &[&str] = &[
     "docs/architecture.md",
     "docs/internals/decisions.md",
     "docs/internals/formats.md",
+    "docs/internals/serving.md",
     "docs/internals/testing.md",
     "docs/internals/wire.md",
     "src/README.md",

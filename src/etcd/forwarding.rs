@@ -71,3 +71,29 @@ impl Service {
         Ok(view)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use raftctl_etcd_protocol::messages::{LockRequest, PutRequest};
+
+    use super::*;
+    use crate::draining::RetryToken;
+    use crate::grpc::encode;
+    use crate::service::Call;
+    use crate::testing;
+
+    #[tokio::test]
+    async fn a_call_that_has_written_cannot_be_refused_for_a_retry() {
+        let (_node, _setup, service) = testing::serve();
+        let login = Login::of_node();
+        let put = encode(&PutRequest { key: vec![1], ..PutRequest::default() });
+        let lock = encode(&LockRequest { name: vec![2], lease: 0 });
+        for (path, request) in [("etcdserverpb.KV/Put", put), ("v3lockpb.Lock/Lock", lock)] {
+            let token = RetryToken::default();
+            assert!(
+                service.call(Call { path, retry_token: Some(&token), ..testing::call(&login) }, request).await.is_ok()
+            );
+            assert!(!token.take(), "{path}");
+        }
+    }
+}

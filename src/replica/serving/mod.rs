@@ -4,7 +4,7 @@ mod admission;
 mod condition;
 mod freshness;
 #[cfg(test)]
-mod model;
+mod tests;
 
 pub use admission::{Denial, Sender, admit};
 pub use condition::{Condition, Monitor, Observations, Obstacle};

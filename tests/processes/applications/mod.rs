@@ -8,4 +8,5 @@ mod forwarded;
 mod imports;
 mod locks;
 mod reaching;
+mod sick_nodes;
 mod watches;
