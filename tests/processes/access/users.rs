@@ -216,3 +216,12 @@ fn a_login_token_ends_with_the_ca_of_the_node_that_signed_it() {
     wait_until("the token is refused", || put(&endpoint, &token) == "etcdserver: invalid auth token");
     assert_eq!(put(&endpoint, &log_in(&endpoint, "app")), Value::Null);
 }
+
+#[test]
+#[ignore = "thorough"]
+fn each_caller_gets_the_recorded_answer_to_each_request_on_the_etcd_port() {
+    if is_given(Path::new("/usr/lib/python3/dist-packages/etcd3").exists(), "python3-etcd3 is not installed") {
+        let home = Home::new();
+        home.reader().ok(&format!("'{}'", script_path("rights.py").display()));
+    }
+}
