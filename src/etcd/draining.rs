@@ -5,6 +5,7 @@
 
 use core::sync::atomic::{AtomicBool, Ordering};
 use core::time::Duration;
+use std::sync::{Mutex, PoisonError};
 
 use hyper::HeaderMap;
 use raftctl_etcd_protocol::Failure;
@@ -15,14 +16,19 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::streams::Stream;
 
-/// Shortest life of a refused call and of a connection. Go's client makes 100 attempts, which must outlast an election.
+/// Shortest life of a refused call. Go's client makes 100 attempts, which must outlast an election.
 const REFUSAL_DELAY: Duration = Duration::from_millis(100);
 
-/// Shortest life of a connection during a lasting obstacle. Clients connect again at once, and handshakes are costly.
-const CONNECTION_TIME_MIN: Duration = Duration::from_secs(1);
+/// Time for which a submitted write outlasts an obstacle, because a slow election may still decide it.
+const OUTCOME_WAIT: Duration = Duration::from_secs(1);
 
-/// Shortest life of a connection and of a watch at a node that is only behind.
-const BEHIND_TIME_MIN: Duration = Duration::from_secs(5);
+/// Time for which a load balancer may still choose this node, and the shortest life of a connection meanwhile.
+const BALANCER_DELAY: Duration = Duration::from_secs(4);
+const EARLY_LIFE_MIN: Duration = Duration::from_millis(250);
+
+/// Shortest life of all other connections, and of a watch at a node that is only behind. Clients come back at once, and
+/// their handshakes must not keep the node from recovering.
+const LIFE_MIN: Duration = Duration::from_secs(5);
 
 /// The errors with which a client can cope, according to the headers of its call.
 #[derive(Clone, Copy)]
@@ -48,14 +54,23 @@ fn is_set(headers: &HeaderMap, name: &str) -> bool {
     headers.get(name).is_some_and(|value| value == "true")
 }
 
-/// Decides whether a call is refused with `Failure::RETRY` or carried out. Only the first of the two gets the token.
+/// Decides whether a call is refused or carried out. Only the first of the two gets the token.
 #[derive(Default)]
-pub struct RetryToken(AtomicBool);
+pub struct RetryToken {
+    is_taken: AtomicBool,
+    is_for_write: AtomicBool,
+}
 
 impl RetryToken {
     /// Returns whether it was still there. A refusal drops its call at once, so the call need not look at the result.
     pub fn take(&self) -> bool {
-        !self.0.swap(true, Ordering::Relaxed)
+        !self.is_taken.swap(true, Ordering::Relaxed)
+    }
+
+    /// Takes it for a write whose outcome the call then awaits.
+    pub fn take_for_write(&self) {
+        self.take();
+        self.is_for_write.store(true, Ordering::Relaxed);
     }
 }
 
@@ -63,11 +78,17 @@ pub struct Draining {
     look: Box<dyn Fn() -> Condition + Send + Sync>,
     /// Wakes the waiting calls when the condition changes.
     changes: watch::Sender<Condition>,
+    /// When the last obstacle began to count.
+    obstacle_since: Mutex<Instant>,
 }
 
 impl Draining {
     pub fn new(look: impl Fn() -> Condition + Send + Sync + 'static) -> Draining {
-        Draining { changes: watch::Sender::new(look()), look: Box::new(look) }
+        Draining {
+            changes: watch::Sender::new(look()),
+            look: Box::new(look),
+            obstacle_since: Mutex::new(Instant::now()),
+        }
     }
 
     /// Follows the condition as long as the service runs.
@@ -87,7 +108,12 @@ impl Draining {
     /// The present condition. Waiting calls get it too.
     pub fn now(&self) -> Condition {
         let now = (self.look)();
-        self.changes.send_if_modified(|known| core::mem::replace(known, now) != now);
+        self.changes.send_if_modified(|known| {
+            if known.obstacle.is_none() && now.obstacle.is_some() {
+                *self.obstacle_since.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now();
+            }
+            core::mem::replace(known, now) != now
+        });
         now
     }
 
@@ -113,18 +139,48 @@ impl Draining {
     /// Completes when a connection that has just had its first HTTP/2 request must get GOAWAY.
     pub async fn until_goaway(&self) {
         let began = Instant::now();
+        let is_new = || self.obstacle_since.lock().unwrap_or_else(PoisonError::into_inner).elapsed() < BALANCER_DELAY;
         tokio::select! {
-            () = self.until_after(began + REFUSAL_DELAY, |now| now.obstacle.is_some() && !now.is_lasting) => {}
-            () = self.until_after(began + CONNECTION_TIME_MIN, |now| now.obstacle.is_some()) => {}
-            () = self.until_after(began + BEHIND_TIME_MIN, |now| now.is_behind) => {}
+            () = self.until_after(began + EARLY_LIFE_MIN, |now| now.obstacle.is_some() && is_new()) => {}
+            () = self.until_after(began + LIFE_MIN, Condition::sends_clients_away) => {}
         }
     }
 
-    /// Runs a call of Go's client, unless the node cannot serve before the call has taken its token.
+    /// Runs a call, and refuses it in the way that its client tolerates if it waits at a node that cannot serve.
     ///
     /// # Errors
-    /// That of the call, or `Failure::RETRY`. The caller must then drop the call.
-    pub async fn or_retry<T>(
+    /// That of the call, or the refusal. The caller must then drop the call.
+    pub async fn or_refuse<T>(
+        &self,
+        tolerated: Tolerated,
+        token: &RetryToken,
+        call: impl Future<Output = Result<T, Failure>> + Unpin,
+    ) -> Result<T, Failure> {
+        // Boxed, so that the calls of other clients stay small.
+        match tolerated {
+            Tolerated { retry: true, .. } => Box::pin(self.or_retry(token, call)).await,
+            Tolerated { no_leader: true, .. } => Box::pin(self.or_no_leader(token, call)).await,
+            _ => call.await,
+        }
+    }
+
+    async fn or_no_leader<T>(
+        &self,
+        token: &RetryToken,
+        call: impl Future<Output = Result<T, Failure>>,
+    ) -> Result<T, Failure> {
+        let refusal = async {
+            self.until_after(Instant::now() + REFUSAL_DELAY, |now| now.is_lasting).await;
+            token.take()
+        };
+        tokio::select! {
+            biased;
+            result = call => result,
+            true = refusal => Err(Failure::NO_LEADER),
+        }
+    }
+
+    async fn or_retry<T>(
         &self,
         token: &RetryToken,
         call: impl Future<Output = Result<T, Failure>>,
@@ -132,18 +188,25 @@ impl Draining {
         let earliest = Instant::now() + REFUSAL_DELAY;
         let refusal = async {
             self.until_after(earliest, |now| now.obstacle.is_some()).await;
-            token.take()
+            if token.take() {
+                return Some(Failure::RETRY);
+            }
+            // Otherwise the client would wait until its deadline, instead of going on at another node.
+            self.until_after(Instant::now() + OUTCOME_WAIT, |now| now.stops_writes).await;
+            token.is_for_write.load(Ordering::Relaxed).then_some(Failure::TIMED_OUT)
         };
         tokio::select! {
             biased;
             result = call => match result {
                 // A damaged node fails some calls instead of holding them.
-                Err(failure) if failure == Failure::NO_LEADER && token.take() => sleep_until(earliest).await,
-                result => return result,
+                Err(failure) if failure == Failure::NO_LEADER && token.take() => {
+                    sleep_until(earliest).await;
+                    Err(Failure::RETRY)
+                }
+                result => result,
             },
-            true = refusal => {}
+            Some(failure) = refusal => Err(failure),
         }
-        Err(Failure::RETRY)
     }
 
     /// Runs a stream until its client must continue elsewhere.
@@ -160,7 +223,7 @@ impl Draining {
         if end(&self.now()) == Some(Failure::RETRY) {
             sleep(REFUSAL_DELAY).await;
         }
-        let earliest = Instant::now() + BEHIND_TIME_MIN;
+        let earliest = Instant::now() + LIFE_MIN;
         let obstacle = async {
             loop {
                 match end(&self.now()) {
@@ -169,11 +232,14 @@ impl Draining {
                 }
             }
         };
+        // Renewals may still pass, but are safer at a healthy node. A client that comes back has no other one, and stays.
+        let moves_once = tolerated.retry && stream == Stream::KeepAlive && self.now().obstacle.is_none();
         let is_movable = tolerated.retry && stream == Stream::Watch;
         tokio::select! {
             biased;
             failure = obstacle => Err(failure),
             () = self.until_after(earliest, |now| now.is_behind), if is_movable => Err(Failure::RETRY),
+            () = self.until(|now| now.obstacle.is_some()), if moves_once => Err(Failure::RETRY),
             result = work => result,
         }
     }
@@ -241,5 +307,7 @@ mod tests {
         token.take();
         timeout(REFUSAL_DELAY * 2, draining.or_retry::<()>(&token, pending())).await.expect_err("it is held");
         assert_eq!(draining.or_retry::<()>(&token, async { Err(Failure::NO_LEADER) }).await, Err(Failure::NO_LEADER));
+        token.take_for_write();
+        assert_eq!(draining.or_retry::<()>(&token, pending()).await, Err(Failure::TIMED_OUT));
     }
 }

@@ -44,11 +44,7 @@ pub async fn respond(connection: &Connection, request: Request<Incoming>) -> Res
     let (tolerated, token) = (Tolerated::by_grpc(request.headers()), RetryToken::default());
     let answer = {
         let answer = pin!(answer(connection, request, tolerated, &token, &mut metered));
-        if tolerated.retry {
-            Box::pin(connection.service.draining.or_retry(&token, answer)).await
-        } else {
-            answer.await
-        }
+        connection.service.draining.or_refuse(tolerated, &token, answer).await
     };
     end_call(metered, answer.as_ref().err());
     let mut response = match answer {

@@ -1,5 +1,7 @@
 //! The API for programs that post JSON instead of gRPC. Each gRPC method has a path.
 
+use core::pin::pin;
+
 use bytes::Bytes;
 use hyper::body::Incoming;
 use hyper::header::{CONTENT_TYPE, HeaderValue};
@@ -12,7 +14,7 @@ use raftctl_observe::client_meter::Protocol;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
-use crate::draining::Tolerated;
+use crate::draining::{RetryToken, Tolerated};
 use crate::grpc::{self, PREFIX_BYTES, REQUEST_BYTES_MAX};
 use crate::http::{self, Body, Connection};
 use crate::limits::ROOM_WAIT_MAX;
@@ -99,11 +101,12 @@ async fn answer(
     let request = read_request(request_shape, body, login.request_bytes_max(JSON_BYTES_MAX));
     let request = timeout_at(deadline, request).await.unwrap_or(Err(Failure::TIMED_OUT))?;
     service.draining.check_leader(tolerated)?;
-    let mut reserved = None;
+    let (mut reserved, token) = (None, RetryToken::default());
     loop {
-        let call = Call::new(method, caller_right, &login, deadline);
-        let answer =
-            timeout_at(deadline, service.call(call, request.clone())).await.unwrap_or(Err(Failure::TIMED_OUT))?;
+        let call = Call { retry_token: Some(&token), ..Call::new(method, caller_right, &login, deadline) };
+        let answer = pin!(service.call(call, request.clone()));
+        let answer = timeout_at(deadline, service.draining.or_refuse(tolerated, &token, answer));
+        let answer = answer.await.unwrap_or(Err(Failure::TIMED_OUT))?;
         let Answer::Whole { message, is_of_write } = answer else {
             return Err(Failure::answer_too_large(ANSWER_BYTES_MAX));
         };

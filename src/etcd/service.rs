@@ -78,7 +78,7 @@ pub struct Call<'a> {
     pub login: &'a Login,
     /// Whether `await_rights` has passed for the request from which this call stems.
     pub has_current_rights: bool,
-    /// None if the call is never refused with `Failure::RETRY`.
+    /// None if the call is never refused once it has begun.
     pub retry_token: Option<&'a RetryToken>,
 }
 
@@ -514,7 +514,7 @@ impl Service {
             }
             let turn = timeout_at(call.deadline, call.login.turn(Work::write(command.len())));
             let pass = turn.await.map_err(|_| Failure::TOO_MANY)?;
-            call.keep();
+            call.retry_token.into_iter().for_each(RetryToken::take_for_write);
             let written = self.writes.write(command.freeze(), call.login, pass, call.deadline.into_std()).await?;
             self.reads.note_written(written.revision);
             match refused_user(&written.outcome) {

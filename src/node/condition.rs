@@ -1,4 +1,4 @@
-//! Shares the node's condition with all its threads, and sends the watches of raftctl's own clients elsewhere.
+//! Shares the node's condition with all its threads, and sends raftctl's own clients elsewhere.
 
 use core::time::Duration;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -8,6 +8,7 @@ use raftctl_replica::serving::{Condition, Monitor, Observations};
 
 use crate::clock::Clock;
 use crate::event_loop::EventLoop;
+use crate::report::OWN;
 
 /// Interval between looks at a node whose event loop has not begun.
 const START_CHECK_EVERY: Duration = Duration::from_millis(100);
@@ -69,9 +70,7 @@ impl EventLoop {
             return;
         }
         let condition = self.condition();
-        if condition.sends_clients_away() {
-            self.replica.dismiss_watches(&format!("this node {condition}"));
-        }
+        self.replica.send_clients_away(condition, OWN);
         self.readiness.has_caught_up &= condition.is_ready();
     }
 }

@@ -22,6 +22,7 @@ use crate::log::Log;
 use crate::members::{Caller, Members, SettingsChange, core_options};
 use crate::out::Out;
 use crate::program::{Program, Verdict};
+use crate::serving::{Condition, Obstacle};
 use crate::setup::{BootError, Setup};
 use crate::snapshots::{Part, Snapshots};
 use crate::state::{Image, Outcome, State};
@@ -113,9 +114,18 @@ impl Replica {
         self.program.note_wanted(&self.core);
     }
 
-    /// Ends the waiting watches, so that their clients continue at another node.
-    pub fn dismiss_watches(&mut self, because: &str) {
-        self.clients.refuse_watches(because, &mut self.out.answers);
+    /// Ends the requests that another node would answer sooner. `own` is the node itself, whose reads stay.
+    pub fn send_clients_away(&mut self, condition: Condition, own: ClientId) {
+        if !condition.sends_clients_away() {
+            return;
+        }
+        let (because, answers) = (format!("this node {condition}"), &mut self.out.answers);
+        self.clients.refuse_watches(&because, answers);
+        if condition.obstacle == Some(Obstacle::FrozenDisk) && !self.core.is_leader() {
+            // A former leader may have committed writes that it cannot apply. Their sessions get the answers from its successor.
+            self.clients.give_up_writes(|_| false, answers);
+            self.clients.refuse_unapplied_reads(self.state.applied(), own, &because, answers);
+        }
     }
 
     /// Takes one input. `wall_ms` is the wall clock. Consensus does not depend on it.

@@ -103,6 +103,18 @@ impl Clients {
         self.watches.refuse_all(because, answers);
     }
 
+    pub(crate) fn refuse_unapplied_reads(
+        &mut self,
+        applied: Index,
+        except: ClientId,
+        because: &str,
+        answers: &mut Answers,
+    ) {
+        for read in self.reads.take_unapplied(applied, except) {
+            answers.refuse(read.client, read.request, Refused::Unavailable { because: because.to_owned() });
+        }
+    }
+
     /// When the next read or watch has waited long enough.
     pub(crate) fn next_deadline(&self) -> Option<Time> {
         let round = self.reads.has_without_round().then(|| self.read_batching.due());

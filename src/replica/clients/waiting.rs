@@ -220,6 +220,12 @@ impl Reads {
         all
     }
 
+    /// The reads that wait for an entry after `applied`, except for those of one client.
+    pub(super) fn take_unapplied(&mut self, applied: Index, except: ClientId) -> Vec<WaitingRead> {
+        let taken = self.by_index.extract_if(.., |(index, _), read| *index > applied && read.client != except);
+        taken.map(|(_, read)| read).collect()
+    }
+
     pub(super) fn forget(&mut self, client: ClientId) {
         self.without_round.retain(|read| read.client != client);
         for round in &mut self.rounds {

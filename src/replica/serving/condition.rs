@@ -48,7 +48,7 @@ pub struct Condition {
     pub is_lasting: bool,
     /// Whether an obstacle also stops writes and renewals. A node needs neither its disk nor new data to forward them.
     pub stops_writes: bool,
-    /// Whether calls that require a leader must fail.
+    /// Whether the node has known no leader for longer than an election.
     pub is_leaderless: bool,
     /// Whether the state has been old for long. Such a node refuses no call, or a client with one endpoint would starve.
     pub is_behind: bool,
@@ -125,11 +125,9 @@ impl Observations {
             ..Condition::default()
         };
         for (obstacle, from) in self.obstacles().filter(|(_, from)| now >= *from) {
-            let is_lasting = now >= from + LASTING_AFTER;
             condition.obstacle.get_or_insert(obstacle);
-            condition.is_lasting |= is_lasting;
+            condition.is_lasting |= now >= from + LASTING_AFTER;
             condition.stops_writes |= !matches!(obstacle, Obstacle::FrozenDisk | Obstacle::NoProgress);
-            condition.is_leaderless |= is_lasting && obstacle == Obstacle::NoLeader;
         }
         condition
     }

@@ -4,7 +4,7 @@ use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::BytesMut;
-use raftctl_kv::api::{Administration, MemberChange, RequestBody};
+use raftctl_kv::api::{Administration, Answer, ClientId, Consistency, MemberChange, Refused, RequestBody};
 use raftctl_kv::codec::entry::encode_store_request;
 use raftctl_kv::codec::{PeerMessage, Settings};
 use raftctl_kv::state_machine::{StoreRequest, UserChange};
@@ -118,6 +118,7 @@ impl Model {
             process.monitor.take_message(now, &message, world.replica(id));
             world.deliver(message);
         }
+        world.replica(id).send_clients_away(process.observations.condition(now), ClientId(0));
         world.step(id, Input::Tick);
         world.turn(id);
         let (replica, is_old) = (&*world.replica(id), process.is_old);
@@ -242,6 +243,24 @@ fn a_follower_with_a_full_disk_forwards_until_the_rights_change() {
 }
 
 #[test]
+fn a_new_leader_confirms_no_rights_before_it_knows_what_its_predecessor_has_committed() {
+    let (mut model, leader, lagging) = Model::of(3);
+    let next = lagging % 3 + 1;
+    (0..20).for_each(|_| model.step());
+    model.process(lagging).gets_no_entries = true;
+    model.change_rights(false);
+    let revocation = model.world.replica(leader).core().config_index();
+    while model.world.replica(leader).core().commit() < revocation {
+        model.turn(next);
+        model.turn(leader);
+    }
+    model.world.cut_off(leader);
+    model.run(3_000);
+    assert!(model.world.replica(next).is_leader() && model.world.replica(next).core().commit() < revocation);
+    assert!(!model.forwards(lagging));
+}
+
+#[test]
 fn under_an_older_leader_a_follower_forwards_only_while_it_keeps_up() {
     let (mut model, leader, follower) = Model::of(3);
     model.process(leader).is_old = true;
@@ -278,6 +297,18 @@ fn a_sick_node_sends_its_clients_away_before_it_fails_its_readiness_and_the_othe
         model.run(1_500);
         model.assert_all_serve();
     }
+}
+
+#[test]
+fn a_leader_whose_disk_freezes_holds_no_request() {
+    let (mut model, leader, _) = Model::of(3);
+    model.world.node(leader).is_disk_slow = true;
+    let write = model.world.put(leader, "committed", "by the followers");
+    model.run(100);
+    let read = model.world.get(leader, "committed", Consistency::Linearizable, 0);
+    model.run(1_000);
+    assert_eq!(model.world.answer(leader, write), Some(Answer::Refused(Refused::Unknown)));
+    assert!(matches!(model.world.answer(leader, read), Some(Answer::Refused(Refused::Unavailable { .. }))));
 }
 
 #[test]
