@@ -102,8 +102,9 @@ impl Document {
         }
         match value {
             Value::String(text) if text.contains('$') => {
-                let replaced = variables::replace(text, lookup)
-                    .map_err(|error| self.error_at(at, error.to_string()).hint(error.hint()))?;
+                let replaced = variables::replace(text, lookup).map_err(|error| {
+                    SpecError { path: None, ..self.error_at(at, error.to_string()) }.hint(error.hint())
+                })?;
                 *text = replaced.text;
                 self.variables.push((at.clone(), replaced.names));
             }
@@ -161,7 +162,10 @@ impl Document {
     fn error_in_text(&self, at: &[Step], place: fn(&str, &[Step]) -> Place, what: String) -> SpecError {
         match self.option_at(at) {
             Some(option) => SpecError::whole(option, what),
-            None => SpecError::at(&self.origin, &self.text, place(&self.text, &self.written_path(at).0), what),
+            None => {
+                let place = place(&self.text, &self.written_path(at).0);
+                SpecError { path: Some(at.to_vec()), ..SpecError::at(&self.origin, &self.text, place, what) }
+            }
         }
     }
 

@@ -4,7 +4,8 @@ use core::fmt;
 
 use raftctl_diagnostic::{Code, Failure};
 
-use super::locate::Place;
+use super::correction::Correction;
+use super::locate::{Place, Step};
 
 /// Maximum length of the part of a source line that is shown, in characters.
 const SHOWN_CHARACTERS_MAX: usize = 100;
@@ -22,20 +23,30 @@ pub struct SpecError {
     pub what: String,
     /// Text to write instead.
     pub hint: Option<String>,
+    /// The path of the refused key or value. None if the error is in the syntax, an option or a missing variable.
+    pub(super) path: Option<Vec<Step>>,
+    pub(super) correction: Option<Box<Correction>>,
 }
 
 impl SpecError {
     /// An error in the file as a whole, or in an option.
     pub(super) fn whole(origin: &str, what: impl Into<String>) -> SpecError {
-        SpecError { origin: origin.to_owned(), at: None, source_line: String::new(), what: what.into(), hint: None }
+        SpecError {
+            origin: origin.to_owned(),
+            at: None,
+            source_line: String::new(),
+            what: what.into(),
+            hint: None,
+            path: None,
+            correction: None,
+        }
     }
 
     /// An error at a place in `text`.
     pub fn at(origin: &str, text: &str, place: Place, what: impl Into<String>) -> SpecError {
         let line = text.lines().nth(place.line.saturating_sub(1)).unwrap_or("");
         let (source_line, place) = shorten(line, place);
-        let at = Some(place);
-        SpecError { origin: origin.to_owned(), at, source_line, what: what.into(), hint: None }
+        SpecError { at: Some(place), source_line, ..SpecError::whole(origin, what) }
     }
 
     #[must_use]
@@ -110,7 +121,7 @@ fn shorten(line: &str, place: Place) -> (String, Place) {
     (format!("…{}{tail}", plain[from..end].iter().collect::<String>()), place)
 }
 
-/// A cluster file that cannot be used, with its place, its source line and a hint.
+/// A cluster file that cannot be used, with its first mistake in detail, all its mistakes, and a valid file.
 impl From<&SpecError> for Failure {
     fn from(error: &SpecError) -> Failure {
         let mut cause = error.what.clone();
@@ -118,12 +129,41 @@ impl From<&SpecError> for Failure {
         if !excerpt.is_empty() {
             cause = format!("{cause}\n{excerpt}");
         }
+        if let Some(correction) = error.correction.as_ref().filter(|correction| correction.mistakes.len() > 1) {
+            cause = format!("{cause}\nall mistakes:{}", list_of_mistakes(&correction.mistakes));
+        }
         let failure = Failure::new(Code::InvalidFile, format!("cannot use {}", error.location())).cause(cause);
-        match &error.hint {
-            Some(hint) => failure.fix(hint.clone()),
-            None => failure,
+        error.hint.clone().into_iter().chain(error.correction.as_deref().map(proposal)).fold(failure, Failure::or_try)
+    }
+}
+
+/// One line for each different mistake. Each begins with a line break.
+fn list_of_mistakes(mistakes: &[(usize, String)]) -> String {
+    let mut text = String::new();
+    for (position, (_, what)) in mistakes.iter().enumerate() {
+        if mistakes[..position].iter().all(|(_, earlier)| earlier != what) {
+            let same = mistakes.iter().filter(|(_, other)| other == what);
+            let mut lines: Vec<String> = same.map(|(line, _)| line.to_string()).collect();
+            lines.dedup();
+            text += &format!("\n  line{} {}: {what}", if lines.len() == 1 { "" } else { "s" }, lines.join(", "));
         }
     }
+    text
+}
+
+/// The file comes last, so that users and scripts can copy all remaining lines.
+fn proposal(Correction { left_out, file, may_need_hosts, .. }: &Correction) -> String {
+    let mut text = String::new();
+    if *may_need_hosts {
+        text += "a node on another machine also needs `host`, its SSH destination\n";
+    }
+    if !left_out.is_empty() {
+        text += &format!(
+            "left out below: {}\n`raftctl config init` writes a file that explains every key\n",
+            left_out.join(", ")
+        );
+    }
+    format!("{text}this file is valid:\n{}", file.trim_end())
 }
 
 #[cfg(test)]

@@ -6,10 +6,12 @@
 
 pub mod characters;
 mod clients;
+mod correction;
 mod document;
 mod error;
 mod hosts;
 mod locate;
+mod meant;
 pub mod mistakes;
 mod read;
 mod schema;

@@ -8,6 +8,7 @@ use raftctl_kv::codec::text::{self, TextError};
 use serde_yaml::Value;
 use strsim::levenshtein;
 
+use super::correction::correct;
 use super::document::{Document, NO_FILE};
 use super::error::SpecError;
 use super::locate::{self, Place};
@@ -21,6 +22,8 @@ use crate::declared;
 /// Maximum number of opening brackets and braces in a file. The time of the parser grows with the square of their
 /// nesting.
 const BRACKETS_MAX: usize = 1_000;
+
+const INIT_HINT: &str = "`raftctl config init` creates a file to start from";
 
 const SIZE_HINT: &str = "a cluster file has only a few lines; create one with `raftctl config init`";
 
@@ -67,20 +70,31 @@ impl Source {
 /// `KEY.PATH=VALUE`.
 ///
 /// # Errors
-/// The first error, as one message.
+/// The first error. For a file, it also has all other mistakes, and a valid file.
 pub fn read(source: &Source, name: Option<&str>, overrides: &[String]) -> Result<Spec, SpecError> {
-    parse(&source.label(), &text_of(source)?, name, overrides)
+    let text = text_of(source)?;
+    parse(&source.label(), &text, name, overrides).map_err(|error| with_correction(error, source, &text, overrides))
 }
 
 /// `read` without options, which also refuses nodes that cannot run on one machine, as `cluster up` does.
 ///
 /// # Errors
-/// The first error, as one message.
+/// As `read`.
 pub fn check(source: &Source) -> Result<Spec, SpecError> {
-    let (origin, text) = (source.label(), text_of(source)?);
-    let spec = parse(&origin, &text, None, &[])?;
-    walk::refuse_shared_ports(&spec)?;
-    Ok(spec)
+    let text = text_of(source)?;
+    parse(&source.label(), &text, None, &[])
+        .and_then(|spec| walk::refuse_shared_ports(&spec).map(|()| spec))
+        .map_err(|error| with_correction(error, source, &text, &[]))
+}
+
+fn with_correction(error: SpecError, source: &Source, text: &str, overrides: &[String]) -> SpecError {
+    if matches!(source, Source::Size { .. }) || error.origin != source.label() {
+        return error;
+    }
+    match correct(&error.origin, text, overrides) {
+        None if error.hint.is_none() => error.hint(INIT_HINT),
+        correction => SpecError { correction: correction.map(Box::new), ..error },
+    }
 }
 
 fn text_of(source: &Source) -> Result<String, SpecError> {
@@ -181,7 +195,7 @@ fn read_file(path: &Path, origin: &str) -> Result<String, SpecError> {
         let error_kind = error.kind();
         let refused = SpecError::whole(origin, format!("cannot read it: {error}"));
         match error_kind {
-            std::io::ErrorKind::NotFound => refused.hint("`raftctl config init` creates a file to start from"),
+            std::io::ErrorKind::NotFound => refused.hint(INIT_HINT),
             _ => refused,
         }
     };
@@ -214,7 +228,7 @@ fn read_bounded(reader: impl Read, origin: &str) -> Result<String, SpecError> {
     })
 }
 
-fn refuse_brackets(origin: &str, text: &str) -> Result<(), SpecError> {
+pub(super) fn refuse_brackets(origin: &str, text: &str) -> Result<(), SpecError> {
     let Some((at, _)) = text.match_indices(['[', '{']).nth(BRACKETS_MAX) else { return Ok(()) };
     let place = place_of_offset(text, at);
     Err(SpecError::at(

@@ -19,6 +19,7 @@ use super::RestorePolicy;
 use super::document::Document;
 use super::error::SpecError;
 use super::locate::Step;
+use super::meant::{address_meant, name_meant, truth_meant};
 use super::read::nearest;
 use super::table::{self, Setting, Slot, Word};
 use super::{
@@ -600,9 +601,7 @@ impl Walk {
         }
         let shown: String = name.chars().take(NAME_LENGTH_MAX).collect();
         let rule = format!("use 1 to {NAME_LENGTH_MAX} characters from a to z, 0 to 9 and -");
-        let lower = name.trim_matches(is_typographic_quote).to_ascii_lowercase().replace(['_', '.', ' '], "-");
-        let lower = lower.trim_matches('-');
-        let hint = if is_name(lower) { format!("did you mean `{lower}`? {rule}") } else { rule };
+        let hint = name_meant(&name).map_or_else(|| rule.clone(), |meant| format!("did you mean `{meant}`? {rule}"));
         Err(self.error_at(at, format!("`{shown}` is not a valid {what} name")).hint(hint))
     }
 
@@ -624,11 +623,7 @@ impl Walk {
             return Ok(*truth);
         }
         let wrong = self.error_at(at, format!("expected `true` or `false`, not {}", kind(value)));
-        let meant = match value.as_str().map(str::to_ascii_lowercase).as_deref() {
-            Some("yes" | "on" | "y" | "true") => "use `true`: ",
-            Some("no" | "off" | "n" | "false") => "use `false`: ",
-            _ => "",
-        };
+        let meant = value.as_str().and_then(truth_meant).map_or_else(String::new, |truth| format!("use `{truth}`: "));
         Err(wrong.hint(format!("{meant}yes, no, on and off are ordinary words here")))
     }
 
@@ -725,7 +720,7 @@ fn given_keys(mapping: &Mapping, names: &[&str], prefix: &str) -> BTreeSet<Strin
 }
 
 /// Path of the entry of a node.
-fn entry_at(position: usize) -> Vec<Step> {
+pub(super) fn entry_at(position: usize) -> Vec<Step> {
     vec![Step::Key("nodes".to_owned()), Step::Item(position)]
 }
 
@@ -741,21 +736,6 @@ pub(super) fn below(at: &[Step], key: &str) -> Vec<Step> {
     let mut path = at.to_vec();
     path.push(Step::Key(key.to_owned()));
     path
-}
-
-/// The address that a user most likely meant: the text is incomplete, lacks brackets, or names `localhost`.
-fn address_meant(text: &str) -> Option<SocketAddr> {
-    const PORT: u16 = 7101;
-    let text = text.rsplit_once("//").map_or(text, |(_, behind)| behind);
-    if let Ok(port) = text.strip_prefix(':').unwrap_or(text).parse() {
-        return Some((Ipv4Addr::LOCALHOST, port).into());
-    }
-    let (host, port) = match text.rsplit_once(':') {
-        Some((host, port)) => (host, port.parse().ok()?),
-        None => (text, PORT),
-    };
-    let host: IpAddr = if host == "localhost" { Ipv4Addr::LOCALHOST.into() } else { host.parse().ok()? };
-    Some((host, port).into())
 }
 
 /// An address as a YAML value. An IPv6 address needs quotes, because a bracket would begin a list.
@@ -777,10 +757,6 @@ fn machine_of(node: &NodeSpec) -> String {
         (None, listen) => listen.map_or(Ipv4Addr::LOCALHOST.into(), |address| address.ip()).to_string(),
     };
     if is_loopback(host.trim_matches(['[', ']'])) { "localhost".to_owned() } else { host }
-}
-
-fn is_typographic_quote(one: char) -> bool {
-    matches!(one, '\u{2018}'..='\u{201f}' | '«' | '»')
 }
 
 pub(super) fn kind(value: &Value) -> &'static str {
