@@ -14,10 +14,14 @@ use serde::{Deserialize, Serialize};
 use super::host_record::AppliedFiles;
 use super::local::LocalCluster;
 use super::make::{self, MakeError};
+use super::quoting::{quoted, quoted_path};
 use super::record::{FlatSettings, node_names};
 use super::spec::{self, Source, Spec};
 
 const APPLYING_FILE: &str = "applying.yaml";
+
+/// File with the options that override the cluster file. Older versions refuse further keys in `cluster.yaml`.
+pub(crate) const OVERRIDES_FILE: &str = "overrides.yaml";
 
 /// The content of `applying.yaml`.
 #[derive(Serialize, Deserialize)]
@@ -50,6 +54,42 @@ pub fn spec_without_file(cluster: &LocalCluster) -> Option<Spec> {
             && file.iter().all(|(key, value)| key == "nodes" || facts.get(key) == Some(value))
     };
     unfinished_files(&cluster.directory).ok()?.iter().chain([&record.facts]).all(is_covered).then_some(spec)
+}
+
+/// The options with which the cluster file was last applied, each as `KEY=VALUE`.
+///
+/// # Errors
+/// The note about them cannot be read.
+pub fn overrides(directory: &Path) -> Result<Vec<String>, MakeError> {
+    Ok(make::read_yaml(&directory.join(OVERRIDES_FILE))?.unwrap_or_default())
+}
+
+/// Writes only a change, so that a cluster also starts on a full disk.
+pub fn save_overrides(directory: &Path, spec: &Spec) -> Result<(), MakeError> {
+    let wanted = spec.overrides();
+    if overrides(directory).is_ok_and(|known| known == wanted) {
+        return Ok(());
+    }
+    make::write_yaml(&directory.join(OVERRIDES_FILE), &wanted)
+}
+
+/// The options that an advised `cluster up` needs, so that it takes back no earlier one. `changed` is a key for which the
+/// advice has a new value. If the options are unknown, the placeholder keeps the command from running.
+pub fn kept_options(directory: &Path, changed: Option<&str>) -> String {
+    let mut kept = overrides(directory).unwrap_or_else(|_| vec!["KEY=VALUE".to_owned()]);
+    kept.retain(|option| option.split('=').next() != changed);
+    as_options(&kept)
+}
+
+/// The arguments of `cluster up` that apply `file` to this cluster, with the same options as before.
+pub fn arguments(cluster: &LocalCluster, file: &Path) -> String {
+    let options = kept_options(&cluster.directory, None);
+    format!("{} --cluster {} {options}", quoted_path(file), cluster.name).trim_end().to_owned()
+}
+
+/// Each `KEY=VALUE` as an option for a shell.
+pub fn as_options(overrides: &[String]) -> String {
+    overrides.iter().map(|option| format!("--set {}", quoted(option))).collect::<Vec<_>>().join(" ")
 }
 
 /// Saves the note about applied files. If that fails, the caller must change nothing.

@@ -83,6 +83,7 @@ pub fn irreplaceable(place: &Path) -> Vec<PathBuf> {
     let is_own = |path: &Path| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         place::is_scratch(&name)
+            || name == crate::applied::OVERRIDES_FILE
             || [CLUSTER_FILE, "client", "client.lock", "nodes", "requests", "restarts.json", "stopped", "wanted.json"]
                 .contains(&&*name)
     };

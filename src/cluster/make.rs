@@ -237,6 +237,9 @@ fn write_files(
         node_file.write_new(&dir, config.entry_version)?;
         node.own.write_beside_node_file(&dir)?;
     }
+    if new_cluster.file.is_some() {
+        super::applied::save_overrides(directory, spec)?;
+    }
     write_record(directory, &record_of(new_cluster, cluster_id))
 }
 

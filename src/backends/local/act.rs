@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use raftctl_archive::notes::{NOT_MARKED, mark_deleted};
 use raftctl_cluster::carry_out::write;
 use raftctl_cluster::local::{self, LocalNode};
+use raftctl_cluster::local_sites::record_failure;
 use raftctl_cluster::make::{self, NewCluster};
 use raftctl_cluster::newcomers;
 use raftctl_cluster::plan::action::{NewNode, Origin, Start};
@@ -12,7 +13,7 @@ use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::start;
 use raftctl_cluster::steps::{Description, JoiningNode};
 use raftctl_cluster::work_error::WorkError;
-use raftctl_cluster::{process, stop};
+use raftctl_cluster::{applied, process, stop};
 use raftctl_diagnostic::Failure;
 use raftctl_inspect::stored_state;
 use raftctl_node::wall_ms;
@@ -142,8 +143,15 @@ impl LocalBackend<'_> {
         nodes.iter().try_for_each(|node| Ok(stop::retire(node, purge, &self.on_progress())?))
     }
 
-    /// Records the path of the cluster file.
+    /// Records the options that override the cluster file.
+    pub(super) fn save_overrides(&self) -> Result<(), Failure> {
+        let Some(Description { spec, file: Some(_), .. }) = self.goal.description() else { return Ok(()) };
+        applied::save_overrides(&self.cluster.directory, spec).map_err(|error| record_failure(&error))
+    }
+
+    /// Records the path of the cluster file, and its options.
     pub(super) fn save_path(&self) -> Result<(), Failure> {
+        self.save_overrides()?;
         let directory = &self.cluster.directory;
         let Some(path) = self.goal.description().and_then(|description| description.file.as_ref()) else {
             return Ok(());

@@ -234,7 +234,7 @@ pub fn replacing_command(node: &LostNode) -> Option<CommandLine> {
     let up = raftctl("cluster up").with("-d");
     match &record.file {
         // The file may have other edits, so the user must see the questions.
-        Some(file) => Some(up.with(quoted_path(file)).with("--cluster").with(&cluster.name)),
+        Some(file) => Some(up.with(applied::arguments(&cluster, file))),
         None => applied::spec_without_file(&cluster).map(|_| up.with("--yes --cluster").with(&cluster.name)),
     }
 }

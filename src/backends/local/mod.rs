@@ -186,6 +186,7 @@ impl Backend for LocalBackend<'_> {
             SiteAction::MarkArchive(_) => self.mark_archive()?,
             SiteAction::Create(new) => self.create(new)?,
             SiteAction::SaveFiles { files, .. } => {
+                self.save_overrides()?;
                 applied::save(directory, files).map_err(|error| record_failure(&error))?;
             }
             SiteAction::Retire { routes, purge } => self.retire(routes, *purge)?,

@@ -19,6 +19,7 @@ use crate::base::arguments::ReadOptions;
 use crate::base::{facts, files};
 use crate::connection::remote;
 use crate::connection::requests::write::settle;
+use crate::local::clusters::options_beside_program;
 use crate::targets::selection;
 
 /// Longest call that is read from stdin; the cluster's `limits.max_value_size` is lower.
@@ -116,7 +117,10 @@ fn failure(context: &Context, what: &str, error: &ClientError) -> Failure {
     match here.filter(|_| why == Unavailability::NoProgram) {
         Some(cluster) => {
             let options = format!("-d --cluster {} --program COMMAND", cluster.name);
-            failure.fix(("specify the program: ", raftctl("cluster up").with(options)))
+            failure.fix((
+                "specify the program: ",
+                raftctl("cluster up").with(options).with(options_beside_program(&cluster)),
+            ))
         }
         None => failure.fix((raftctl("status"), " shows the state of the program on each node")),
     }

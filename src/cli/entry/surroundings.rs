@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::applied::kept_options;
 use raftctl_cluster::make::read_record;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::{self, Source};
@@ -219,7 +220,10 @@ pub fn note_unused_file(context: &Context, chosen: &str, command: &'static str) 
         (Ok(name), _) if name == chosen && (command == "cluster down" || has_file().is_some()) => return,
         (Ok(_), "cluster diff") => raftctl(command).with(FILE),
         (Ok(name), "cluster down") => raftctl(command).with(name),
-        (Ok(_), _) => raftctl(command).with(format_args!("-d {FILE}")),
+        (Ok(name), _) => {
+            let options = selection::home(&context.environment).map(|home| kept_options(&home.join(name), None));
+            raftctl(command).with(format_args!("-d {FILE}")).with(options.unwrap_or_default())
+        }
         (Err(_), _) => raftctl("config check").with(FILE),
     };
     context.printer.next_step((format!("this is about {chosen}, and ./{FILE} is not used; for that file: "), line));

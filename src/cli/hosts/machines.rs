@@ -89,9 +89,7 @@ impl<'a> HostMachines<'a> {
             _ => return Ok(()),
         };
         let saved = saved_context(self.context, &self.cluster.name)?;
-        // Advice with the file alone would undo the options.
-        let file = description.file.as_deref().filter(|_| !self.context.printer.lines().overrides_file());
-        saved.map_or(Ok(()), |saved| saved.set_cluster_file(file))
+        saved.map_or(Ok(()), |saved| saved.set_cluster_file(description.file.as_deref(), description.spec.overrides()))
     }
 
     /// Reaches the goal. Returns the last round, and all actions.

@@ -9,6 +9,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::applied::as_options;
 use raftctl_cluster::place::is_scratch;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::Failure;
@@ -27,8 +28,8 @@ const APPLIED_FILE: &str = "applied.yaml";
 /// The arguments with which advice applies the last cluster file of a context again, if that file is still there.
 pub(crate) fn applied_file(environment: &Environment, name: &str) -> Option<String> {
     let saved = saved_contexts::find(&saved_contexts::home(environment).ok()?, name).ok()??;
-    let file = saved.read::<PathBuf>(APPLIED_FILE).ok()?.pop().filter(|file| file.is_file())?;
-    Some(format!("{} --cluster {}", quoted_path(&file), saved.name))
+    let (file, overrides) = saved.cluster_file()?;
+    Some(format!("{} --cluster {} {}", quoted_path(&file), saved.name, as_options(&overrides)).trim_end().to_owned())
 }
 
 impl SavedContext {
@@ -59,11 +60,19 @@ impl SavedContext {
         self.write(HOSTS_FILE, hosts)
     }
 
+    /// The last cluster file, if it is still there, with the options that have overridden it.
+    pub(crate) fn cluster_file(&self) -> Option<(PathBuf, Vec<String>)> {
+        let mut list = self.read::<String>(APPLIED_FILE).ok()?;
+        Some((list.pop().map(PathBuf::from).filter(|file| file.is_file())?, list))
+    }
+
     /// A file without a lasting path, such as a pipe, makes the context forget the earlier one.
-    pub(crate) fn set_cluster_file(&self, file: Option<&Path>) -> Result<(), Failure> {
+    pub(crate) fn set_cluster_file(&self, file: Option<&Path>, overrides: Vec<String>) -> Result<(), Failure> {
         let file = file.filter(|file| file.is_file() && !file.starts_with("/dev"));
         let path = file.and_then(|file| std::path::absolute(file).ok());
-        self.write(APPLIED_FILE, path.as_deref().and_then(Path::to_str).as_slice())
+        // Older versions take the last item for the path.
+        let list = path.as_deref().and_then(Path::to_str).map(|path| [overrides, vec![path.to_owned()]].concat());
+        self.write(APPLIED_FILE, &list.unwrap_or_default())
     }
 
     /// The endpoints that the user has given, then the last known addresses of the members.

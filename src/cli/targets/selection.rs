@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use raftctl_cluster::failures::unreadable;
 use raftctl_cluster::joined::managed_clusters;
 use raftctl_cluster::waiting::Waiting;
+use raftctl_cluster::{applied, make};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 
@@ -80,9 +81,16 @@ pub enum About {
 
 /// Makes the commands in advice act on this cluster from now on.
 pub fn advise_about(context: &Context, about: About) {
-    let name = if let About::Remote(name) | About::Hosts(name) = &about { Some(name.clone()) } else { None };
-    let environment = context.environment.clone();
-    context.printer.lines().set_applied_file(move || applied_file(&environment, name.as_ref()?));
+    let (environment, subject) = (context.environment.clone(), about.clone());
+    context.printer.lines().set_applied_file(move || match &subject {
+        About::Remote(name) | About::Hosts(name) => applied_file(&environment, name),
+        About::Local(name) => {
+            let cluster = find(&home(&environment).ok()?, name)?;
+            let file = make::read_record(&cluster.directory).ok()??.file.filter(|file| file.is_file())?;
+            Some(applied::arguments(&cluster, &file))
+        }
+        About::Flags(_) => None,
+    });
     let environment = context.environment.clone();
     context.printer.lines().mean(move |place, typed| missing(&environment, &about, place, typed));
 }

@@ -75,11 +75,6 @@ impl Lines {
         *self.applied_file.lock().unwrap_or_else(PoisonError::into_inner) = Some(Box::new(arguments));
     }
 
-    /// Whether the running command has options that change its cluster file.
-    pub fn overrides_file(&self) -> bool {
-        FILE_OVERRIDES.iter().any(|option| self.invocation.has(option))
-    }
-
     pub fn wording(&self) -> Wording {
         let for_others = self.clone();
         let for_same = self.clone();

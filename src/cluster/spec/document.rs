@@ -11,6 +11,7 @@ use super::error::SpecError;
 use super::locate::{self, Place, Step};
 use super::tree::MERGE;
 use super::variables::{self, Lookup};
+use crate::declared::CLIENT_CA;
 
 /// Origin in messages if there is no cluster file, only options.
 pub(super) const NO_FILE: &str = "--nodes";
@@ -88,6 +89,17 @@ impl Document {
     /// Notes that an option has replaced the value at `path`.
     pub(super) fn note_option(&mut self, path: &[String], option: String) {
         self.overridden.push((path.iter().cloned().map(Step::Key).collect(), option));
+    }
+
+    /// The values of `--set`. Paths are made absolute, so that the options work in any directory.
+    pub(super) fn overrides(&self) -> Vec<String> {
+        let absolute = |(at, option): &(Vec<Step>, String)| {
+            let (key, value) = option.strip_prefix("--set ")?.split_once('=')?;
+            let names_file = key == CLIENT_CA || key.ends_with("key_file");
+            let file = names_file.then(|| self.path_at(at, value)).filter(|file| file.is_file());
+            Some(format!("{key}={}", file.as_deref().and_then(Path::to_str).unwrap_or(value)))
+        };
+        self.overridden.iter().filter_map(absolute).collect()
     }
 
     /// Replaces the variables in `value`, a tree that was read from this text. The results are always text, so that

@@ -310,6 +310,11 @@ impl Spec {
         self.document.option_at(&self.path_of(key))
     }
 
+    /// The options that override the file, each as `KEY=VALUE`.
+    pub fn overrides(&self) -> Vec<String> {
+        self.document.overrides()
+    }
+
     /// The line of the file that sets this key. For a key with its default, the line of the part around it, or the first
     /// line.
     pub fn line_of(&self, key: &str) -> usize {

@@ -185,4 +185,8 @@ fn assert_advice_names_the_file_on_another_machine(home: &Home) {
     assert!(refusal.contains("/bank.yaml --cluster bank"), "{refusal}");
     let status = shell.ok("raftctl status --cluster bank");
     assert!(status.contains("/bank.yaml --cluster bank") && !status.contains("FILE"), "{status}");
+    let applied = include_str!("../../formats/context-applied-1-options.yaml").replace("/srv", "$PWD");
+    shell.ok(&format!(r#"printf -- "{}" >"$RAFTCTL_HOME/.contexts/bank/applied.yaml""#, applied.replace('\n', "\\n")));
+    let status = shell.ok("raftctl status --cluster bank");
+    assert!(status.contains("/bank.yaml --cluster bank --set http=off"), "{status}");
 }

@@ -8,6 +8,7 @@ use raftctl_storage::layout::NodeFile;
 
 use super::request::Request;
 use crate::Context;
+use crate::local::clusters::options_beside_program;
 use crate::targets::selection::{self, LocalNode};
 use crate::text::words::counted;
 
@@ -35,6 +36,7 @@ pub(super) fn print_created(context: &Context, request: &Request, nodes: &[Local
         let runs_program = context.program.is_some() || spec.nodes.iter().any(|node| node.own.program.is_some());
         if backup.loaded.image.program().is_some() && !runs_program {
             let start = raftctl("cluster up").with(format!("-d --name {name} --yes --program COMMAND"));
+            let start = start.with(options_beside_program(cluster));
             printer
                 .next_step((format!("{name}: no node runs the program yet; its state is kept until you run: "), start));
         }

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use raftctl_cluster::applied;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::record::ClusterRecord;
 use raftctl_cluster::spec::{self, Source, Spec};
@@ -45,7 +46,7 @@ pub(super) fn description_for_new(
 
 /// The unchanged description of a cluster without a file, if that is known.
 pub(super) fn unchanged_description(cluster: &LocalCluster) -> Option<Spec> {
-    let mut spec = raftctl_cluster::applied::spec_without_file(cluster)?;
+    let mut spec = applied::spec_without_file(cluster)?;
     keep_program_directory(&mut spec, cluster);
     Some(spec)
 }
@@ -70,6 +71,7 @@ pub(super) fn original_description(cluster: &LocalCluster, set: &[String]) -> Re
     let spec = match (&file, &known) {
         (Some(file), _) if !file.exists() => {
             let adopt = raftctl("cluster up").with(format_args!("-d FILE --cluster {} --adopt", cluster.name));
+            let adopt = adopt.with(applied::kept_options(&cluster.directory, None));
             return Err(Failure::new(Code::InvalidFile, format!("cannot use {}", file.display()))
                 .cause(format!("{} was created from this file, which is missing", cluster.name))
                 .fix(("restore it; or, if it has moved: ", adopt)));
@@ -89,13 +91,17 @@ pub(super) fn original_description(cluster: &LocalCluster, set: &[String]) -> Re
 pub(super) fn note_edited_file(context: &Context, cluster: &LocalCluster) {
     // `cluster up` itself reports a record that cannot be read.
     let Ok(Some(ClusterRecord { file: Some(file), facts, .. })) = read_record(&cluster.directory) else { return };
-    if !file.exists() || read(cluster, &Source::File(file.clone()), &[]).is_ok_and(|spec| spec.facts() == facts) {
+    // The advice shows if the options are unknown.
+    let overrides = applied::overrides(&cluster.directory).unwrap_or_default();
+    if !file.exists() || read(cluster, &Source::File(file.clone()), &overrides).is_ok_and(|spec| spec.facts() == facts)
+    {
         return;
     }
+    let apply = raftctl("cluster up").with("-d").with(applied::arguments(cluster, &file));
     let (file, name) = (quoted_path(&file), &cluster.name);
     context.printer.next_step((
         format!("{file} differs from what was last applied to {name}, and is not applied now; to apply it: "),
-        raftctl("cluster up").with(format_args!("-d {file} --cluster {name}")),
+        apply,
     ));
 }
 

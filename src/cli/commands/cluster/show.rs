@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use raftctl_cluster::applied;
 use raftctl_cluster::differences::Difference;
 use raftctl_cluster::drive::{Backend as _, Event, Round};
 use raftctl_cluster::plan::action::{Action, Start};
@@ -32,12 +33,13 @@ pub(super) fn note_hidden_differences(context: &Context, request: &Request, obse
         warn_of_other_witness(context, &request.cluster, &description.spec, observed);
     } else if !observed.files().unfinished.is_empty() {
         let file = observed.directory.as_ref().and_then(|directory| directory.file.as_ref());
-        let file = file.map_or_else(|| "FILE".to_owned(), |file| quoted_path(file));
-        let line = raftctl("cluster up").with(file).with(format_args!("--cluster {}", request.cluster.name));
+        let arguments = applied::arguments(&request.cluster, file.map_or(Path::new("FILE"), |file| file));
+        // Older versions, and commands without a file, record no options.
+        let are_known = applied::overrides(&request.cluster.directory).is_ok_and(|known| !known.is_empty());
         context.printer.next_step((
             "an earlier change of the cluster is incomplete; continue with: ",
-            line,
-            ", and the same --set options as before",
+            raftctl("cluster up").with(arguments),
+            if are_known { "" } else { ", and the same --set options as before" },
         ));
     }
 }

@@ -26,6 +26,7 @@ use crate::Context;
 use crate::base::facts;
 use crate::connection::shared_settings::bring_into_force;
 use crate::connection::{members, remote};
+use crate::local::clusters::options_beside_program;
 use crate::targets::selection::{self, LocalCluster};
 use crate::terminal::confirm::confirm;
 
@@ -127,7 +128,10 @@ pub(super) fn set(context: &Context, arguments: &SetArgs) -> Result<Exit, Failur
             .fix(same_command().omit("settings").with_arguments(settings)));
     }
     if let Some(program) = arguments.settings.iter().find_map(|one| one.strip_prefix("program=")) {
-        let cluster = selection::local_cluster(context).map_or_else(|_| "NAME".to_owned(), |(cluster, _)| cluster.name);
+        let cluster = selection::local_cluster(context).map_or_else(
+            |_| "NAME".to_owned(),
+            |(cluster, _)| format!("{} {}", cluster.name, options_beside_program(&cluster)),
+        );
         return Err(Failure::new(Code::Usage, "each node has its own program").fix((
             "replace it on the nodes of this machine, one at a time: ",
             raftctl("cluster up").with("-d --program").with(quoted(program)).with("--cluster").with(cluster),

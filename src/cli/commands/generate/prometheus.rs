@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use raftctl_cluster::applied::kept_options;
 use raftctl_cluster::plan::addresses::{self, Unreachable};
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::{self, NodeSpec, Source};
@@ -124,7 +125,10 @@ fn advice(context: &Context, file: Option<&Path>, nodes: &[Node]) -> Result<Advi
             format!("{edit}, and run `cluster up` on the machine with that file").into()
         }
         Some(cluster) if is_local => match file_of(&cluster) {
-            Some(file) => (edit, ", and apply it: ", up.with("-d").with(quoted_path(&file))).into(),
+            Some(file) => {
+                let options = kept_options(&cluster.directory, Some("http"));
+                (edit, ", and apply it: ", up.with("-d").with(quoted_path(&file)).with(options)).into()
+            }
             None => ("to serve them on this machine: ", up.with(format_args!("-d --set http={http}"))).into(),
         },
         Some(_) => BY_HAND.into(),

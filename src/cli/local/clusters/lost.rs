@@ -5,7 +5,7 @@ use raftctl_backends::local::failures::{access_advice, obstacle_advice, replacem
 use raftctl_cluster::local::{self, LocalCluster, LocalNode};
 use raftctl_cluster::lost::{self, Loss, LostNode};
 use raftctl_cluster::quoting::quoted_path;
-use raftctl_cluster::{check, process};
+use raftctl_cluster::{applied, check, process};
 use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::Config;
@@ -109,8 +109,9 @@ fn hindered_advice(node: &LostNode) -> Advice {
 /// The command that creates the cluster again, from its cluster file if it has one, with the data of a backup. It
 /// contains `--cluster`, because the `cluster:` key of the file may have another name.
 fn recreation(cluster: &LocalCluster) -> CommandLine {
-    let file = file_of(cluster).map_or_else(String::new, |file| quoted_path(&file));
-    raftctl("cluster up").with(file).with(format_args!("--cluster {} --fresh --restore BACKUP", cluster.name))
+    let arguments = file_of(cluster).map(|file| applied::arguments(cluster, &file));
+    let arguments = arguments.unwrap_or_else(|| format!("--cluster {}", cluster.name));
+    raftctl("cluster up").with(arguments).with("--fresh --restore BACKUP")
 }
 
 /// The error for a cluster without nodes on this machine.

@@ -14,6 +14,7 @@ pub mod temporary;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use raftctl_backends::local::disks::cluster_of;
 use raftctl_backends::local::failures::{as_user, copy_advice, obstacles, outdated_advice};
 use raftctl_cluster::check::{self, Obstacle};
 use raftctl_cluster::failures::unusable;
@@ -23,7 +24,7 @@ use raftctl_cluster::lock::{self, Lock};
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::start::StartError;
 use raftctl_cluster::stop::{self};
-use raftctl_cluster::{damage, make, settle, start};
+use raftctl_cluster::{applied, damage, make, settle, start};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, NodeFile};
@@ -65,6 +66,11 @@ pub fn etcd_endpoints(cluster: &LocalCluster, without: &[&str]) -> Result<Vec<St
 /// The cluster file to which a cluster belongs. It is for advice, so a record that cannot be read names none.
 pub(crate) fn file_of(cluster: &LocalCluster) -> Option<PathBuf> {
     make::read_record(&cluster.directory).ok()??.file
+}
+
+/// The earlier options of a cluster, for advice that adds `--program`.
+pub(crate) fn options_beside_program(cluster: &LocalCluster) -> String {
+    applied::kept_options(&cluster.directory, Some("program"))
 }
 
 /// Starts stopped nodes, and waits until they run.
@@ -187,6 +193,7 @@ fn program_advice(node: &LocalNode) -> Advice {
             let cluster =
                 layout::NodeFile::read(&node.directory).map_or_else(|_| "NAME".to_owned(), |file| file.cluster);
             let names = raftctl("cluster up").with("-d --program 'COMMAND' --cluster").with(cluster);
+            let names = names.with(options_beside_program(&cluster_of(&node.directory)));
             let aside = format!("mv {} {}", quoted_path(&place), quoted_path(&place.with_extension("damaged")));
             (aside, ", then specify the program again: ", names).into()
         }

@@ -1,0 +1,2 @@
+- http=off
+- /srv/bank.yaml

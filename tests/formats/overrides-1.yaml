@@ -1,0 +1,2 @@
+- limits.max_value_size=3MiB
+- etcd=127.0.0.1:0
