@@ -1,9 +1,11 @@
 //! The record of a cluster in its directory: from which file it was created, and with which settings.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+
+use crate::spec::{self, Source};
 
 /// File in a cluster's directory that describes how the cluster was created.
 pub const CLUSTER_FILE: &str = "cluster.yaml";
@@ -39,6 +41,17 @@ impl ClusterRecord {
         let settings = self.facts.iter().filter(|(key, _)| !key.starts_with("nodes"));
         settings.map(|(key, value)| format!("{key}={value}")).collect()
     }
+}
+
+/// Whether a cluster still belongs to its `known` file, so that the user of the `given` file must not delete it by
+/// accident. A file that cannot be read, or whose name comes from a variable, may still name the cluster.
+pub fn belongs_to_other_file(cluster: &str, known: &Path, given: &Path) -> bool {
+    let source = Source::File(known.to_owned());
+    let is_there = known.is_file() || known.try_exists().is_err();
+    let names_another = |spec: spec::Spec| spec.cluster != cluster && spec.variables_of("cluster").is_empty();
+    is_there
+        && source.stored_path() != Source::File(given.to_owned()).stored_path()
+        && !spec::read(&source, None, &[]).is_ok_and(names_another)
 }
 
 pub(crate) fn node_names(facts: &FlatSettings) -> Vec<&str> {

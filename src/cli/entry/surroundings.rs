@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 use raftctl_cluster::applied::kept_options;
 use raftctl_cluster::make::read_record;
 use raftctl_cluster::quoting::quoted_path;
+use raftctl_cluster::record::belongs_to_other_file;
 use raftctl_cluster::spec::{self, Source};
-use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::advice::{raftctl, same_command};
 use raftctl_diagnostic::{Code, Failure};
 
 use crate::Context;
@@ -67,7 +68,7 @@ pub fn aimed(typed: &TypedLine, own: TypedLine, environment: &Environment) -> Re
                 .fix("edit `nodes` in the file; for another cluster, add --name NAME"));
         }
         if let Some(line) = with_file(&own) {
-            // `cluster up` accepts any file for a cluster that it deletes.
+            // The user has not named this file, so it must be that of the cluster.
             if own.has(&["--fresh"]) && !own.has(&["--adopt"]) {
                 cluster_of_file(FILE, environment)?;
             }
@@ -207,6 +208,28 @@ fn cluster_in(file: &str) -> Result<String, Failure> {
 
 pub fn read(file: &str) -> Result<spec::Spec, Failure> {
     spec::read(&Source::File(file.into()), None, &[]).map_err(|error| Failure::from(&error))
+}
+
+/// Refuses to delete a cluster that the user has not named, if the file in the current directory only has the same name.
+pub fn refuse_other_project(context: &Context, chosen: &selection::LocalCluster) -> Result<(), Failure> {
+    let (name, own) = (&chosen.name, Path::new(FILE));
+    if selection::is_named(context) || !own.is_file() || cluster_in(FILE).is_ok_and(|of_file| of_file != *name) {
+        return Ok(());
+    }
+    let Some(known) = file_of(chosen).filter(|known| belongs_to_other_file(name, known, own)) else { return Ok(()) };
+    let insist = same_command().with("--cluster", name);
+    Err(not_deleted(name, &known, own)
+        .fix((raftctl("cluster ls"), " lists the clusters"))
+        .or_try((format!("to delete {name} all the same: "), insist)))
+}
+
+/// The error for the deletion of a cluster that belongs to the `known` file.
+pub fn not_deleted(name: &str, known: &Path, given: &Path) -> Failure {
+    Failure::new(Code::OtherFile, format!("{name} was not deleted")).cause(format!(
+        "{name} belongs to {}, not to {}",
+        known.display(),
+        given.display()
+    ))
 }
 
 /// Says so if `cluster up`, `diff` or `down` has chosen this cluster by itself, and does not use the file in the current

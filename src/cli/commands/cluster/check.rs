@@ -7,11 +7,15 @@ use raftctl_cluster::lost::LostNode;
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::plan::Observed;
 use raftctl_cluster::plan::finding::Refusal;
+use raftctl_cluster::record::belongs_to_other_file;
+use raftctl_cluster::steps::Description;
 use raftctl_diagnostic::advice::{Advice, SameCommand, raftctl, same_command};
 use raftctl_diagnostic::{Code, Failure};
 
 use super::request::Request;
 use crate::Context;
+use crate::entry::surroundings::{not_deleted, refuse_other_project};
+use crate::hosts::access::saved_context;
 use crate::local::clusters::{file_of, lost_failure, no_nodes, refuse_copy};
 use crate::targets::new_cluster::exists;
 use crate::targets::selection::{self, LocalCluster};
@@ -24,10 +28,7 @@ pub(super) fn not_for_this_cluster(Request { cluster, backup, .. }: &Request, re
     }
     let Refusal::OtherFile { known, given } = refusal else { return None };
     let adopt = Advice::from((format!("to apply this file to {name}: "), same_command().with_flag("--adopt")));
-    let second = match made_from(cluster, given) {
-        Some(name) => (format!("{name} was started from this file: "), with_name(&name)).into(),
-        None => as_second(cluster),
-    };
+    let second = own_cluster(cluster, given);
     // A file that is gone has probably been moved.
     let [first, other] = if known.exists() { [second, adopt] } else { [adopt, second] };
     let failure = Failure::new(Code::OtherFile, format!("cannot start {name} from this file")).cause(format!(
@@ -36,6 +37,39 @@ pub(super) fn not_for_this_cluster(Request { cluster, backup, .. }: &Request, re
         given.display()
     ));
     Some(failure.fix(first).or_try(other))
+}
+
+/// Refuses `--fresh` for a cluster that still belongs to another file. Warns if it only did so before.
+pub(super) fn check_deletion(context: &Context, request: &Request) -> Result<(), Failure> {
+    let Request { cluster, description, arguments, .. } = request;
+    let name = &cluster.name;
+    if arguments.fresh && arguments.file.is_none() && arguments.name.is_none() {
+        return refuse_other_project(context, cluster);
+    }
+    let Some(Description { spec, file: Some(given), is_fresh: true }) = description else { return Ok(()) };
+    let saved = if spec.has_hosts() { saved_context(context, name)? } else { None };
+    let known = match saved {
+        // A restore often moves to new hosts with a new file, and has its own checks.
+        Some(saved) if arguments.restore.is_none() => {
+            // Operators have their own copies of such a file, so its hosts say which cluster it means.
+            let hosts = saved.hosts()?;
+            let mut listed = spec.nodes.iter().filter_map(|node| node.host.as_ref());
+            let shares_host = listed.any(|own| hosts.iter().any(|host| host.destination == own.destination));
+            saved.cluster_file().map(|(file, _)| file).filter(|_| !shares_host)
+        }
+        _ => file_of(cluster).filter(|_| !spec.has_hosts()),
+    };
+    let Some(known) = known.filter(|known| known != given) else { return Ok(()) };
+    if !arguments.adopt && belongs_to_other_file(name, &known, given) {
+        // The user has not confirmed the deletion of another project's data.
+        let insist = same_command().omit("--yes").with_flag("--adopt");
+        return Err(not_deleted(name, &known, given)
+            .fix(own_cluster(cluster, given))
+            .or_try((format!("to delete {name} all the same: "), insist)));
+    }
+    let (known, given) = (known.display(), given.display());
+    context.printer.alert(format_args!("the {name} that --fresh deletes belongs to {known}, not to {given}"));
+    Ok(())
 }
 
 /// Refuses an existing cluster that the options do not fit, or of which no node can run here.
@@ -76,6 +110,14 @@ fn backup_for_existing(cluster: &LocalCluster, backup: &Backup) -> Failure {
         raftctl("cluster start").with("--cluster").with(name),
     );
     exists(name, &cluster.directory, backup).fix(fix)
+}
+
+/// Advice to repeat the command for a cluster that belongs to this file.
+fn own_cluster(other: &LocalCluster, file: &Path) -> Advice {
+    match made_from(other, file) {
+        Some(name) => (format!("{name} was started from this file: "), with_name(&name)).into(),
+        None => as_second(other),
+    }
 }
 
 /// Advice to repeat the command under a name that is free.

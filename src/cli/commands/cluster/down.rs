@@ -136,6 +136,9 @@ fn local_clusters(context: &Context, arguments: &Args) -> Result<Vec<LocalCluste
         (None, false) => vec![selection::local_cluster_to_change(context).map_err(without_guess)?.0],
     };
     if let ([chosen], None, false) = (&clusters[..], &arguments.name, arguments.all) {
+        if arguments.purge {
+            surroundings::refuse_other_project(context, chosen)?;
+        }
         surroundings::note_unused_file(context, &chosen.name, "cluster down");
     }
     Ok(clusters)

@@ -8,7 +8,6 @@ use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::plan::witness::{NamedWitness, voter_sets};
 use raftctl_cluster::plan::{BackupFacts, FileGoal, Goal, pods};
-use raftctl_cluster::record::ClusterRecord;
 use raftctl_cluster::replacing::evidence::{OldNodes, Start};
 use raftctl_cluster::shared_settings::{Shared, with_changes};
 use raftctl_cluster::spec::{self, RestorePolicy, Source, Spec};
@@ -386,15 +385,6 @@ fn check_default_name(context: &Context, home: &Path, is_fresh: bool) -> Result<
         .printer
         .note(format_args!("using {DEFAULT_NAME}, not {other}: these options need --cluster for another one"));
     Ok(())
-}
-
-/// Warns if `--fresh` replaces a cluster that belongs to another file.
-pub(super) fn warn_of_other_file(context: &Context, known: Option<&ClusterRecord>, new: &Description) {
-    let known = known.and_then(|record| record.file.as_ref());
-    if let Some((known, path)) = known.zip(new.file.as_ref()).filter(|(known, path)| known != path) {
-        let (name, known, path) = (&new.spec.cluster, known.display(), path.display());
-        context.printer.alert(format_args!("the {name} that --fresh deletes belongs to {known}, not to {path}"));
-    }
 }
 
 /// The values of `--set`, and of options that are short for it, each with its key.

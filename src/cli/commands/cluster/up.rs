@@ -8,9 +8,9 @@ use raftctl_archive::rules::lineage::{Choice, choose};
 use raftctl_cluster::waiting::Waiting;
 use raftctl_recovery::archives::folders_in;
 
-use super::check::refuse_existing;
+use super::check::{check_deletion, refuse_existing};
 use super::remembered::note_edited_file;
-use super::request::{Request, overrides, warn_of_new_name, warn_of_other_file};
+use super::request::{Request, overrides, warn_of_new_name};
 use super::show::{note_hidden_differences, show_local_plan};
 use super::this_machine::ThisMachine;
 pub use super::up_args::Args;
@@ -23,7 +23,7 @@ use super::{background, over_ssh, up_all, up_here};
 use crate::Context;
 use crate::base::files::create_home;
 use crate::entry::surroundings::note_unused_file;
-use crate::local::clusters::{lock, read_record};
+use crate::local::clusters::lock;
 use crate::targets::selection;
 
 /// Name of this command in the errors of other commands while the cluster is locked.
@@ -41,6 +41,7 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
     }
     let mut request = Request::read(context, &home, arguments)?;
     if request.description.as_ref().is_some_and(|description| description.spec.has_hosts()) {
+        check_deletion(context, &request)?;
         return over_ssh::up(context, request);
     }
     if has_archive_to_restore(&home, &request)? {
@@ -56,12 +57,12 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
         note_edited_file(context, cluster);
     }
     let lock = if arguments.dry_run { None } else { Some(lock_cluster(&home, cluster)?) };
+    check_deletion(context, &request)?;
     let machine = ThisMachine::of_request(context, &request);
     let mut driver = Driver::new(request.goal());
     let round = driver.look(&machine.backend()).map_err(|halt| machine.failure(halt, up_here::CHANGE))?;
     match description {
         Some(description) if round.plan.steps.create => {
-            warn_of_other_file(context, read_record(&cluster.directory).ok().flatten().as_ref(), description);
             warn_of_new_name(context, &home, arguments, description)?;
         }
         _ => {

@@ -84,7 +84,7 @@ pub struct Args {
     #[arg(long, hide = true)]
     pub background: bool,
 
-    /// Accept this path for the cluster's file, after the file was moved
+    /// Accept this path for the cluster's file, after the file was moved; with --fresh, delete the cluster of another file
     #[arg(long)]
     pub adopt: bool,
 
