@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use raftctl_client::view::{ClusterView, MemberView};
 use raftctl_kv::api::MemberKind;
+use raftctl_raft::quorum::{Tally, tally};
 use raftctl_raft::{Config, NodeId};
 use raftctl_storage::layout::{self, FileError, NodeFile};
 use raftctl_transport::identity::IdentityError;
@@ -238,6 +239,11 @@ fn was_here(cluster: &Path, name: &str, id: &str) -> bool {
 
 fn notes_dir(cluster: &Path) -> PathBuf {
     cluster.join("nodes-here")
+}
+
+/// Whether the members whose names `is_counted` accepts can elect a leader, by the rule of the consensus core.
+pub fn is_majority(config: &Config, is_counted: impl Fn(&str) -> bool) -> bool {
+    tally(config, None, |id| Some(config.member(id).is_some_and(|member| is_counted(&member.name)))) == Tally::Won
 }
 
 /// Whether the members without the lost ones are enough to elect a leader.

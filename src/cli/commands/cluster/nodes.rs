@@ -11,7 +11,7 @@ use crate::base::arguments::node_name;
 use crate::base::facts;
 use crate::connection::remote::LEADER;
 use crate::connection::{remote, status_report};
-use crate::local::clusters::{context_of, lost_failure, without_directory};
+use crate::local::clusters::{context_of, lost_failure_from_disks, without_directory};
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 
 /// Time to wait for a leader if the user names `leader`.
@@ -61,8 +61,7 @@ pub(super) fn named_nodes(
 /// The error for a named node that has lost its data; none if it has not.
 fn lost_node_failure(cluster: &LocalCluster, name: &str) -> Option<Failure> {
     let lost = without_directory(cluster).into_iter().find(|node| node.name == name)?;
-    let others = selection::nodes(cluster).map_or(0, |nodes| nodes.len());
-    Some(lost_failure(cluster, &[lost], others > 1))
+    Some(lost_failure_from_disks(cluster, &[lost]))
 }
 
 fn leader_of(context: &Context, cluster: &LocalCluster) -> Result<String, Failure> {

@@ -11,7 +11,7 @@ use super::wait::{self, WaitArgs};
 use crate::Context;
 use crate::base::facts;
 use crate::local::clusters::outcomes::{self, NodeOutcome};
-use crate::local::clusters::{ProgressPrinter, lost_failure, wait_until_heard, without_directory};
+use crate::local::clusters::{ProgressPrinter, lost_failure_from_disks, wait_until_heard, without_directory};
 use crate::targets::selection::{self, LocalNode};
 
 #[derive(Clone, Debug, clap::Args)]
@@ -52,11 +52,8 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     if is_all {
         lost.extend(without_directory(&cluster));
     }
-    let is_lost = |node: &LocalNode| lost.iter().any(|lost| lost.name == node.name);
-    let others = selection::nodes(&cluster)?.iter().filter(|node| !is_lost(node)).count();
-    let others_have_quorum = others > lost.len();
     if started.is_empty() && !lost.is_empty() {
-        return Err(lost_failure(&cluster, &lost, others_have_quorum));
+        return Err(lost_failure_from_disks(&cluster, &lost));
     }
     ProgressPrinter::new(context).already_running(&running);
     wait_until_heard(context, &cluster, &started)?;
@@ -66,6 +63,6 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     outcomes::print(context, &cluster.name, outcomes)?;
     match lost.is_empty() {
         true => waited.map(|()| Exit::Done),
-        false => Err(lost_failure(&cluster, &lost, others_have_quorum)),
+        false => Err(lost_failure_from_disks(&cluster, &lost)),
     }
 }

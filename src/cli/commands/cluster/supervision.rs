@@ -18,7 +18,7 @@ use super::background;
 use super::request::Request;
 use crate::Context;
 use crate::local::clusters::findings::Findings;
-use crate::local::clusters::{self, ProgressPrinter, lost_failure};
+use crate::local::clusters::{self, ProgressPrinter, lost_failure_from_disks};
 use crate::processes::interrupt::Interrupt;
 use crate::targets::selection::{self, LocalCluster, LocalNode};
 use crate::terminal::output::object;
@@ -138,9 +138,9 @@ impl<'a> Supervision<'a> {
         if arguments.detach {
             return Ok(None);
         }
-        let NodesHere { running, stopped, mut lost } = NodesHere::of(cluster, selection::nodes(cluster)?);
+        let NodesHere { mut lost, .. } = NodesHere::of(cluster, selection::nodes(cluster)?);
         lost.extend(clusters::without_directory(cluster));
-        Ok((!lost.is_empty()).then(|| lost_failure(cluster, &lost, running.len() + stopped.len() > lost.len())))
+        Ok((!lost.is_empty()).then(|| lost_failure_from_disks(cluster, &lost)))
     }
 
     /// Makes the main thread the supervisor of these nodes, if it is to be one and is none yet. Later starts reach it

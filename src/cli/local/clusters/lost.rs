@@ -9,14 +9,27 @@ use raftctl_cluster::{applied, check, process};
 use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::Config;
-use raftctl_raft::quorum::{Tally, tally};
 
 use super::file_of;
 use crate::targets::joined::members_elsewhere;
 
 /// Members that had a directory on this machine and have none now.
 pub fn without_directory(cluster: &LocalCluster) -> Vec<LostNode> {
-    lost::without_directory(cluster, || config_on_disks(&nodes_here(cluster).unwrap_or_default()))
+    lost::without_directory(cluster, || stored_config(cluster))
+}
+
+fn stored_config(cluster: &LocalCluster) -> Option<Config> {
+    config_on_disks(&nodes_here(cluster).unwrap_or_default())
+}
+
+/// `lost_failure` for a command that has not asked the nodes. It may know only some of the lost ones.
+pub fn lost_failure_from_disks(cluster: &LocalCluster, lost: &[LostNode]) -> Failure {
+    let others_have_quorum = stored_config(cluster).is_some_and(|config| {
+        let mut further = lost::nodes(cluster);
+        further.extend(lost::without_directory(cluster, || Some(config.clone())));
+        lost::is_majority(&config, |name| lost.iter().chain(&further).all(|node| node.name != name))
+    });
+    lost_failure(cluster, lost, others_have_quorum)
 }
 
 /// The error for lost nodes. `others_have_quorum`: the remaining nodes can still replace the lost ones.
@@ -57,10 +70,7 @@ fn advice_without_quorum(cluster: &LocalCluster, lost: &[LostNode]) -> Advice {
     let all_lost = lost::nodes(cluster);
     let is_left = |name: &&str| !lost.iter().chain(&all_lost).any(|node| node.name == *name);
     let left: Vec<&str> = here.iter().map(|(node, _)| node.name.as_str()).filter(is_left).collect();
-    let are_majority = |config: &Config| {
-        let is_left = |id| Some(config.member(id).is_some_and(|member| left.contains(&member.name.as_str())));
-        tally(config, None, is_left) == Tally::Won
-    };
+    let are_majority = |config: &Config| lost::is_majority(config, |name| left.contains(&name));
     match lost {
         [first, ..] if config.as_ref().is_some_and(are_majority) => {
             let start = (format!("{put_back}start the others: "), raftctl("cluster start").with(left.join(" ")));
@@ -86,9 +96,12 @@ fn advice_without_quorum(cluster: &LocalCluster, lost: &[LostNode]) -> Advice {
 /// Advice for a node that does not start because its data is damaged. Only a majority of the others can replace it.
 pub fn damaged_data_advice(node: &LocalNode) -> Advice {
     let cluster = cluster_of(&node.directory);
-    let nodes = local::nodes(&cluster).unwrap_or_default();
-    let running = nodes.iter().filter(|node| process::is_held(&node.directory)).count();
-    match running * 2 > nodes.len() || !members_elsewhere(&cluster).is_empty() {
+    let elsewhere = members_elsewhere(&cluster);
+    let may_run = |name: &str| {
+        process::is_held(&cluster.node(name).directory)
+            || elsewhere.iter().any(|member| member.name.as_deref() == Some(name))
+    };
+    match stored_config(&cluster).map_or(!elsewhere.is_empty(), |config| lost::is_majority(&config, may_run)) {
         true => {
             let lost = LostNode::with_damaged_data(node);
             (format!("replace {}: ", node.name), replacement_advice(&lost)).into()

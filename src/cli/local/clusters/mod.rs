@@ -34,7 +34,7 @@ use crate::targets::joined::members_elsewhere;
 use crate::targets::selection;
 
 use lost::damaged_data_advice;
-pub use lost::{lost_failure, no_nodes, without_directory};
+pub use lost::{lost_failure, lost_failure_from_disks, no_nodes, without_directory};
 pub use operator::{ClusterOperator, work_failure};
 pub use outcomes::NodeOutcome;
 pub use progress_printer::ProgressPrinter;
