@@ -1,11 +1,14 @@
 //! Reads the configuration of a cluster, and changes it.
 
+use std::time::Duration;
+
 use raftctl_client::{Aim, ClientError};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, MemberChange};
 use raftctl_raft::{Config, LogId, Member, NodeId, TrustChange};
 
+use crate::certificates::rotation::members_behind;
 use crate::errors::{failure, unexpected_answer};
 use crate::{Admin, REQUEST_TIMEOUT, Requests};
 
@@ -14,6 +17,17 @@ pub const LEADER: &str = "leader";
 
 /// Name of the request for the configuration in error messages.
 pub const LIST_REQUEST: &str = "the request for the member list";
+
+/// Time in which a healthy member applies a committed change.
+const APPLY_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Which members may still use the rights and settings from before a committed change.
+#[non_exhaustive]
+pub struct Confirmations {
+    pub unconfirmed: Vec<String>,
+    /// Why no member could be asked.
+    pub check_failure: Option<Failure>,
+}
 
 /// The configuration in force at the leader.
 pub struct View {
@@ -36,6 +50,18 @@ impl View {
     /// The name of a member, or `n7` for a node that has left.
     pub fn name(&self, id: NodeId) -> String {
         self.config.name_of(id)
+    }
+}
+
+impl Admin<'_> {
+    /// Waits briefly until all members have applied the present configuration. If they cannot be asked, all members of
+    /// `known` count as unconfirmed.
+    pub async fn confirmations(&mut self, known: &Config) -> Confirmations {
+        let (unconfirmed, check_failure) = match members_behind(self, APPLY_TIMEOUT).await {
+            Ok(names) => (names, None),
+            Err(failure) => (known.members.iter().map(|member| member.name.clone()).collect(), Some(failure)),
+        };
+        Confirmations { unconfirmed, check_failure }
     }
 }
 

@@ -12,20 +12,16 @@ use raftctl_transport::identity::{
     Authority, BACKUPS, ClientRules, Declarations, Identity, RENEWABLE, Revocations, Rights, SigningRequest, Subject,
 };
 
-use super::rotation::members_behind;
 use super::{Earlier, unusable};
 use crate::Admin;
 use crate::errors::unexpected_answer;
-use crate::members::View;
+use crate::members::{Confirmations, View};
 
 /// Name of a revocation in error messages.
 pub const REVOCATION: &str = "the revocation";
 
 /// Longest pause before a second certificate is requested, if the cluster would still refuse the first one.
 const WAIT_MAX: Duration = Duration::from_secs(3);
-
-/// Time in which a healthy member applies a revocation.
-const APPLY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// What a certificate says besides the name and role of its holder.
 #[derive(Clone, Copy)]
@@ -50,10 +46,7 @@ pub struct Revocation {
     pub is_declared: bool,
     /// Whether the client may have had a `certificate_name`, which the cluster no longer knows.
     pub may_miss_external: bool,
-    /// The members that have not confirmed the revocation, and may still accept the client.
-    pub unconfirmed: Vec<String>,
-    /// Why no member could be asked for its confirmation.
-    pub check_failure: Option<Failure>,
+    pub confirmations: Confirmations,
     /// From `revocation_warning`.
     pub warning: Option<String>,
 }
@@ -138,10 +131,7 @@ impl Admin<'_> {
         }
         let issued_until_s = jiff::Timestamp::now().as_second();
         let is_also_node = config.member_named(name).is_some();
-        let (unconfirmed, check_failure) = match members_behind(self, APPLY_TIMEOUT).await {
-            Ok(names) => (names, None),
-            Err(failure) => (config.members.iter().map(|member| member.name.clone()).collect(), Some(failure)),
-        };
+        let confirmations = self.confirmations(&config).await;
 
         // Certificates have times in whole seconds. A certificate that is requested right after this call must be from a
         // later second than the revocation.
@@ -153,8 +143,7 @@ impl Admin<'_> {
             is_also_node,
             is_declared,
             may_miss_external,
-            unconfirmed,
-            check_failure,
+            confirmations,
             warning: revocation_warning(&config),
         })
     }

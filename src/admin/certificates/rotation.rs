@@ -233,7 +233,7 @@ pub async fn wait_until_applied(session: &mut Session<'_, impl Access>, timeout:
 }
 
 /// The names of the members that do not confirm within `timeout` that they have applied the present configuration.
-pub(super) async fn members_behind(admin: &mut Admin<'_>, timeout: Duration) -> Result<Vec<String>, Failure> {
+pub(crate) async fn members_behind(admin: &mut Admin<'_>, timeout: Duration) -> Result<Vec<String>, Failure> {
     let deadline = Instant::now() + timeout;
     let view = admin.configuration().await?;
     loop {

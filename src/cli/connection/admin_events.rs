@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use raftctl_admin::Event;
+use raftctl_admin::members::Confirmations;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_witness::failover_time;
 
@@ -31,6 +32,21 @@ pub fn print(context: &Context, event: Event) {
         Event::WitnessMeasured { election_timeout, read_time } => {
             printer.note(expected_failover(election_timeout, read_time, read_time));
         }
+    }
+}
+
+/// Names the members that may not have applied a change. `effect` says what such a node does.
+pub fn warn_of_unconfirmed(context: &Context, confirmations: &Confirmations, effect: &str) {
+    if let Some(failure) = &confirmations.check_failure {
+        context.printer.alert(format_args!("cannot ask the members for their confirmations: {failure}"));
+    }
+    if let Some(first) = confirmations.unconfirmed.first() {
+        let names = confirmations.unconfirmed.join(", ");
+        context.printer.alert(format_args!("no confirmation from {names}: a node {effect} until it has caught up"));
+        context.printer.next_step((
+            "stop a node that stays behind, but first check that the majority can spare it: ",
+            raftctl("member allow-stop").with("--dry-run").with(first),
+        ));
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use raftctl_admin::Admin;
 use raftctl_admin::settings::CHANGE;
 use raftctl_client::Client;
 use raftctl_cluster::shared_settings;
@@ -9,11 +10,24 @@ use raftctl_diagnostic::Failure;
 use raftctl_raft::{Config, LogId};
 
 use crate::Context;
+use crate::connection::admin_events::warn_of_unconfirmed;
 use crate::connection::{admin, remote};
 
 /// Changes these settings, each `KEY=VALUE`, with a client of its own.
 pub fn change_shared(context: &Context, wanted: &[String]) -> Result<(), Failure> {
-    admin::request(context, CHANGE, async |admin| shared_settings::bring_into_force(admin, wanted).await.map(drop))
+    admin::request(context, CHANGE, async |admin| {
+        let config = admin.configuration().await?.config;
+        shared_settings::bring_into_force(admin, wanted).await?;
+        unconfirmed_members(context, admin, &config).await;
+        Ok(())
+    })
+}
+
+/// Warns of the members that may still use earlier settings, and returns their names.
+pub async fn unconfirmed_members(context: &Context, admin: &mut Admin<'_>, config: &Config) -> Vec<String> {
+    let confirmations = admin.confirmations(config).await;
+    warn_of_unconfirmed(context, &confirmations, "keeps its old settings and client rights");
+    confirmations.unconfirmed
 }
 
 pub async fn bring_into_force(context: &Context, client: &mut Client, wanted: &[String]) -> Result<LogId, Failure> {

@@ -10,6 +10,7 @@ use super::issued;
 use crate::Context;
 use crate::base::arguments::client_name;
 use crate::base::facts;
+use crate::connection::admin_events::warn_of_unconfirmed;
 use crate::connection::{admin, remote};
 use crate::targets::selection;
 use crate::terminal::output::object;
@@ -33,7 +34,7 @@ pub struct Args {
 
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let name = &arguments.name;
-    let Revocation { issued_until_s, is_also_node, unconfirmed, .. } = remote::block_on_request(REVOCATION, async {
+    let Revocation { issued_until_s, is_also_node, confirmations, .. } = remote::block_on_request(REVOCATION, async {
         let options = remote::options(context, None).await?;
         refuse_own_revocation(&options.identity, name)?;
         let unknown = issued::unknown_name_warning(&context.environment, options.identity.cluster(), name);
@@ -53,23 +54,11 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         if let Some(warning) = &revocation.warning {
             context.printer.alert(warning);
         }
-        if let Some(failure) = &revocation.check_failure {
-            context.printer.alert(format_args!("cannot ask the members for their confirmations: {failure}"));
-        }
         client.close().await;
         Ok(revocation)
     })?;
     context.printer.note(format_args!("{name}: all existing certificates are revoked; new ones can be issued"));
-    if let Some(first) = unconfirmed.first() {
-        context.printer.alert(format_args!(
-            "no confirmation from {}: a node accepts {name} until it has caught up",
-            unconfirmed.join(", ")
-        ));
-        context.printer.next_step((
-            "stop a node that stays behind, but first check that the majority can spare it: ",
-            raftctl("member allow-stop --dry-run").with(first),
-        ));
-    }
+    warn_of_unconfirmed(context, &confirmations, &format!("accepts {name}"));
     if is_also_node {
         context.printer.next_step((
             format!(
@@ -81,6 +70,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     }
     if !context.printer.is_table() {
         let issued_until = jiff::Timestamp::from_second(issued_until_s).expect("it was read from a clock").to_string();
+        let unconfirmed = confirmations.unconfirmed;
         context.printer.document("raftctl.revocation/v1", &object! { name, issued_until, unconfirmed })?;
     }
     Ok(Exit::Done)

@@ -24,8 +24,8 @@ use super::exported_clients;
 use super::history::{self, settings_at};
 use crate::Context;
 use crate::base::facts;
-use crate::connection::shared_settings::bring_into_force;
-use crate::connection::{members, remote};
+use crate::connection::shared_settings::{bring_into_force, unconfirmed_members};
+use crate::connection::{admin, members, remote};
 use crate::local::clusters::options_beside_program;
 use crate::targets::selection::{self, LocalCluster};
 use crate::terminal::confirm::confirm;
@@ -43,7 +43,8 @@ Examples:
   raftctl config set witness=/mnt/share/raft    so that one of two nodes can continue alone
   raftctl --endpoint n1.example:7101 --identity admin config set limits.max_value_size=4MiB
 
-The change is written to the replicated log and takes effect on all members without a restart.")]
+The change is written to the replicated log and takes effect without a restart. The command names the members that have
+not confirmed it.")]
 pub struct SetArgs {
     /// Settings to change: `witness`, those about clients, and those under `raft:` and `limits:` in a cluster file
     #[arg(value_name = "KEY=VALUE", required = true, add = ArgValueCandidates::new(candidates))]
@@ -106,6 +107,8 @@ struct Changed {
     changes: Vec<Difference>,
     /// Commands that the user still has to run, to add, remove, promote and demote nodes.
     left: Vec<String>,
+    /// The members that may still use earlier settings; none for a dry run.
+    unconfirmed: Option<Vec<String>>,
 }
 
 /// The wanted values.
@@ -353,21 +356,33 @@ fn change(
             bring_into_force(context, client, &wanted).await?
         };
         is_renewed = changes.is_empty() && at.index > before.at.index;
-        Ok(Changed { index: at.index.0, changes, left: command_lines(context, left) })
+        // A repeated command changes nothing, but a member may still lack the earlier change.
+        let unconfirmed = match is_dry {
+            true => None,
+            false => Some(unconfirmed_members(context, &mut admin::of(context, client), &view.config).await),
+        };
+        Ok(Changed { index: at.index.0, changes, left: command_lines(context, left), unconfirmed })
     })?;
+    print_changed(context, &changed, is_renewed)
+}
+
+fn print_changed(context: &Context, changed: &Changed, is_renewed: bool) -> Result<Exit, Failure> {
     let exit = if changed.left.is_empty() { Exit::Done } else { Exit::Condition };
     if !context.printer.is_table() {
-        context.printer.document("raftctl.settings/v1", &changed)?;
+        context.printer.document("raftctl.settings/v1", changed)?;
         return Ok(exit);
     }
     for difference in &changed.changes {
         context.printer.line(difference)?;
     }
-    let note = match (changed.changes.is_empty(), is_dry) {
+    let note = match (changed.changes.is_empty(), changed.unconfirmed.as_deref()) {
         (true, _) if is_renewed => "created a new witness at the same address".to_owned(),
         (true, _) => "the settings already have these values".to_owned(),
-        (false, false) => format!("in effect on all members from entry {}", changed.index),
-        (false, true) => "nothing was changed; no node would need a restart".to_owned(),
+        (false, Some([])) => format!("in effect on all members from entry {}", changed.index),
+        (false, Some(names)) => {
+            format!("committed as entry {}, but not confirmed by {}", changed.index, names.join(", "))
+        }
+        (false, None) => "nothing was changed; no node would need a restart".to_owned(),
     };
     context.printer.note(note);
     for command in &changed.left {
