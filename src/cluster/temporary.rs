@@ -6,14 +6,18 @@
 use std::path::Path;
 use std::process::Child;
 
+use raftctl_storage::layout::BackupConfig;
+
 use super::leftover;
 use super::local::{self, LocalCluster, LocalNode};
 use super::make::{self, MakeError, NewCluster};
 use super::process::ProcessMode;
 use super::progress::OnProgress;
-use super::spec::{NodeConfig, Spec};
+use super::spec::{NodeConfig, Spec, WITNESS};
 use super::start::{StartError, start_processes};
 use super::stop::{StopError, remove_cluster, stop_cluster};
+
+const BACKUP_KEY: &str = "backup.to";
 
 /// A temporary cluster. The command that has created it must call `remove` or `keep`.
 #[derive(Debug)]
@@ -27,6 +31,22 @@ pub fn name(word: &str) -> String {
     let name = format!("{word}-{:06x}", rand::random::<u32>() >> 8);
     assert_eq!(local::temporary_word(&name), Some(word), "other commands recognise the name");
     name
+}
+
+/// Turns off the backup and the witness of a cluster file, which belong to the real cluster. Those from options stay.
+/// Returns the keys that it has turned off.
+pub fn turn_off_stores(spec: &mut Spec) -> Vec<&'static str> {
+    let mut keys = Vec::new();
+    if spec.common.backup.to.is_some() && spec.option_of(BACKUP_KEY).is_none() {
+        for own in spec.nodes.iter_mut().map(|node| &mut node.own).chain([&mut spec.common]) {
+            *own.backup = BackupConfig::default();
+        }
+        keys.push(BACKUP_KEY);
+    }
+    if spec.option_of(WITNESS.key).is_none() && spec.witness.take().is_some() {
+        keys.push(WITNESS.key);
+    }
+    keys
 }
 
 impl TemporaryCluster {

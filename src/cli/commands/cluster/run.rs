@@ -26,6 +26,7 @@ use crate::processes::child_process::{SIGNAL_DELAY_MAX, cannot_run, die_of_sigin
 use crate::processes::interrupt::{ctrl_c, no_handler};
 use crate::processes::signal_relay::{self, Probe};
 use crate::processes::signals::keep_exit_codes;
+use crate::targets::selection;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Start and stop"), add = facts::chooses_no_cluster())]
@@ -49,7 +50,7 @@ If it is not 0, data and logs are kept, and their path is printed. --story saves
 whether the command succeeds or fails; show it with `raftctl view FILE`. If the command succeeds but the story cannot
 be saved, the exit code is not 0.")]
 pub struct Args {
-    /// Cluster file for nodes and settings; `-` is stdin; the name and addresses in it are ignored
+    /// Cluster file for nodes and settings; `-` is stdin; its name, addresses, backup and witness are ignored
     #[arg(value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     pub file: Option<PathBuf>,
 
@@ -191,6 +192,10 @@ fn run_command(
     command.env_remove("RAFTCTL_ENDPOINT").env_remove("RAFTCTL_IDENTITY");
     if let Some(name) = &context.global.cluster {
         command.env("RAFTCTL_CLUSTER", name);
+    }
+    if context.environment.home.is_some() {
+        // The path may be relative, and the command may change its directory.
+        command.env("RAFTCTL_HOME", selection::home(&context.environment)?);
     }
     for (name, value) in variables {
         match value {

@@ -13,6 +13,7 @@ use raftctl_node::wall_ms;
 use super::{ProgressPrinter, context_of, etcd_endpoints, start_failure, wait_until_ready};
 use crate::Context;
 use crate::base::files::create_home;
+use crate::connection::shared_settings::change_shared;
 use crate::targets::selection;
 
 /// First word in the names of clusters for lessons.
@@ -86,8 +87,8 @@ impl TemporaryCluster {
     /// accepts writes and all nodes are connected, or when `is_interrupted` returns true. Call it from the main thread,
     /// as `process::spawn` demands.
     ///
-    /// `source` describes the nodes and settings. Its name and addresses are ignored. `set` overrides keys, and
-    /// `adjust` may change the description afterwards.
+    /// `source` describes the nodes and settings. Its name, addresses, backup and witness are ignored. `set` overrides
+    /// keys, and `adjust` may change the description afterwards.
     ///
     /// # Errors
     /// The description is invalid, or the cluster does not start. All its files are deleted then.
@@ -103,11 +104,17 @@ impl TemporaryCluster {
         let name = temporary::name(word);
         let mut spec = spec::read(source, Some(&name), set).map_err(|error| Failure::from(&error))?;
         adjust(&mut spec);
+        for key in temporary::turn_off_stores(&mut spec) {
+            context.printer.warning(format_args!(
+                "a temporary cluster does not use the `{key}` of its file; to give it its own, add --set {key}=ADDRESS"
+            ));
+        }
+        let witness = spec.witness.clone();
         create_home(&home)?;
         remove_leftovers(context, &home);
         let made = Library::make(&home, spec, wall_ms()).map_err(|error| creation_failure(&name, &error))?;
         let mut temporary = TemporaryCluster(made);
-        match temporary.bring_up(context, is_interrupted) {
+        match temporary.bring_up(context, witness, is_interrupted) {
             Ok(()) => Ok(temporary),
             Err(failure) => {
                 temporary.remove_or_warn(context);
@@ -149,10 +156,21 @@ impl TemporaryCluster {
         Ok(removed.chain(given.map(|(name, value)| (name.to_owned(), value))).collect())
     }
 
-    fn bring_up(&mut self, context: &Context, is_interrupted: &dyn Fn() -> bool) -> Result<(), Failure> {
+    fn bring_up(
+        &mut self,
+        context: &Context,
+        witness: Option<String>,
+        is_interrupted: &dyn Fn() -> bool,
+    ) -> Result<(), Failure> {
         let nodes = selection::nodes(&self.0.cluster)?;
         self.start_nodes(context, &nodes)?;
-        wait_until_ready(&self.context(context), &self.0.cluster, &[], is_interrupted).map(drop)
+        let context = &self.context(context);
+        wait_until_ready(context, &self.0.cluster, &[], is_interrupted)?;
+        // Only a leader can give a cluster its witness.
+        match witness.filter(|_| !is_interrupted()) {
+            Some(address) => change_shared(context, &[format!("witness={address}")]),
+            None => Ok(()),
+        }
     }
 
     fn start_nodes(&mut self, context: &Context, nodes: &[LocalNode]) -> Result<(), Failure> {
