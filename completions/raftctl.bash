@@ -431,7 +431,7 @@ _raftctl() {
 
     case "${cmd}" in
         raftctl)
-            opts="-o -q -v -h -V --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help --version node generate submit get scan watch call shell pipe lock elect leases status leader events top view metrics explain doctor member token join leave cert snapshot restore recover log inspect bundle bench check sim learn hunt judge program context config completions man version host put delete append incr cas txn lease cluster"
+            opts="-o -q -v -h -V --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help --version node join generate log inspect bundle submit get scan watch call shell pipe lock elect leases status leader events top view metrics explain doctor member token leave cert snapshot restore recover bench check sim learn hunt judge program context config completions man version host put delete append incr cas txn lease cluster"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1407,13 +1407,25 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__cluster__subcmd__diff)
-            opts="-o -q -v -h --set --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --set --etcd --program --witness --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
                 --set)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --etcd)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --program)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --witness)
                     COMPREPLY=()
                     return 0
                     ;;
@@ -4022,7 +4034,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__join)
-            opts="-o -q -v -h --name --listen --advertise --data-dir --http --etcd --program --learner --prepare --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --name --listen --advertise --data-dir --http --etcd --etcd-name --program --learner --prepare --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -4052,6 +4064,10 @@ _raftctl() {
                     return 0
                     ;;
                 --etcd)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --etcd-name)
                     COMPREPLY=()
                     return 0
                     ;;

@@ -40,7 +40,11 @@ complete -c raftctl -n "__fish_raftctl_needs_command" -s v -l verbose -d 'Print 
 complete -c raftctl -n "__fish_raftctl_needs_command" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_needs_command" -s V -l version -d 'Print version'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "node" -d 'Run one node in the foreground'
+complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "join" -d 'Add a new node on this machine to a cluster'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "generate" -d 'Generate files for systemd, Docker Compose, Kubernetes or Prometheus'
+complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "log" -d 'Inspect Raft logs on disk, whether or not the nodes are running'
+complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "inspect" -d 'Identify raftctl files and directories, and show their contents'
+complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "bundle" -d 'Create a support bundle'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "submit" -d 'Write data: put, delete, append, incr, cas, txn, lease, or import a file'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "get" -d 'Print the value of a key'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "scan" -d 'List keys and values'
@@ -61,15 +65,11 @@ complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "explain" -d 'Explai
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "doctor" -d 'Check that this machine can run nodes: disk, network, clock, limits'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "member" -d 'List, remove, promote and demote members'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "token" -d 'Create, list and revoke join tokens'
-complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "join" -d 'Add a new node on this machine to a cluster'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "leave" -d 'Remove a node on this machine from its cluster'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "cert" -d 'Show, issue, renew and revoke certificates'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "snapshot" -d 'Back up and restore clusters, and inspect snapshot files'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "restore" -d 'Restore keys to an earlier state, for example after an accidental deletion'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "recover" -d 'Recover a cluster after the permanent loss of a majority'
-complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "log" -d 'Inspect Raft logs on disk, whether or not the nodes are running'
-complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "inspect" -d 'Identify raftctl files and directories, and show their contents'
-complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "bundle" -d 'Create a support bundle'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "bench" -d 'Benchmark a cluster: throughput, latency and resource usage'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "check" -d 'Check that a running cluster is linearizable, optionally under faults'
 complete -c raftctl -n "__fish_raftctl_needs_command" -f -a "sim" -d 'Simulate clusters with faults, from a seed or a script'
@@ -130,6 +130,30 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand node" -l detached -d 'De
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand node" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l name -d 'Name of the node [default: the name in the token, or one based on its ID]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l listen -d 'Address to listen on [default: this machine\'s address on the route to the cluster, port 7101 or a free one]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l advertise -d 'Address for other nodes and clients [default: the listen address]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l data-dir -d 'Directory to create for the node [default: one in the state directory]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l http -d 'IP address and TCP port for health checks and metrics, or `off`, as for `raftctl node`' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l etcd -d 'IP address and TCP port for the etcd v3 API, as for `raftctl node`' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l etcd-name -d 'Additional host name by which etcd clients reach the node, for its certificate; repeatable, or `off`' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l program -d 'Command that runs your own program, the same as on the other nodes, for `raftctl call`' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
+json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
+yaml\t'The same fields as json'
+csv\t'A table for spreadsheets; only for `scan` and `log show`'"
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
+always\t''
+never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l learner -d 'Never become a voter: keep a copy of the data to serve reads'
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l prepare -d 'Create the directory without starting the node'
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -s q -l quiet -d 'Print only errors to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -s v -l verbose -d 'Print more details to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand join" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and not __fish_seen_subcommand_from systemd compose kubernetes prometheus" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and not __fish_seen_subcommand_from systemd compose kubernetes prometheus" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and not __fish_seen_subcommand_from systemd compose kubernetes prometheus" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
@@ -226,6 +250,201 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_see
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from prometheus" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from prometheus" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand generate; and __fish_seen_subcommand_from prometheus" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
+json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
+yaml\t'The same fields as json'
+csv\t'A table for spreadsheets; only for `scan` and `log show`'"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
+always\t''
+never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -s q -l quiet -d 'Print only errors to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -s v -l verbose -d 'Print more details to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "show" -d 'Print log entries'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "verify" -d 'Check the integrity of logs; exits with 7 if one is damaged'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "diff" -d 'Compare logs; exits with 5 if uncommitted entries differ, 7 if committed ones do'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "stat" -d 'Show statistics: number, sizes, terms and times of entries'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "state" -d 'Show keys and values as of an entry, changes between entries, or the history of a key'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "bisect" -d 'Find the entry that first made a condition on a key, or on an answer of your program, true'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "export" -d 'Export a log as JSON Lines'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "import" -d 'Create a log directory from an export, for offline use'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l index -d 'Show only these indexes (inclusive): A..B, A.., ..B or A' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l term -d 'Show only these terms (inclusive): A..B, A.., ..B or A' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l kind -d 'Show only entries of this kind; repeatable' -r -f -a "noop\t'No-op, the first entry of a new leader'
+command\t'Write command'
+config\t'Configuration: members and their roles'
+tick\t'Clock update without a command'"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l key -d 'Show only commands on this key' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l prefix -d 'Show only commands on keys with this prefix' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l session -d 'Show only writes of the session whose ID starts with this, as shown by -o json' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l since -d 'Show only entries written since this time (UTC) or age, such as 10m' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l until -d 'Show only entries written up to this time' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l size -d 'Show only entries with this payload size (inclusive): 1KiB..64KiB, 1MiB.., ..100B' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l text -d 'Show only entries that contain this text in the key, the value, the call or the member change' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l limit -d 'Stop after this many entries' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l tail -d 'Show only the last N matching entries' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
+json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
+yaml\t'The same fields as json'
+csv\t'A table for spreadsheets; only for `scan` and `log show`'"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
+always\t''
+never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l reverse -d 'Show the newest entries first'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l all -d 'Show each entry of bookkeeping, such as elections and starts of nodes; any filter does so too'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s f -l follow -d 'Keep printing new entries until interrupted, or until --limit is reached'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l csv -d 'Print comma-separated values with a header line. Formulas get an apostrophe; -o json has the raw text'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s q -l quiet -d 'Print only errors to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s v -l verbose -d 'Print more details to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
+json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
+yaml\t'The same fields as json'
+csv\t'A table for spreadsheets; only for `scan` and `log show`'"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
+always\t''
+never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -s q -l quiet -d 'Print only errors to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -s v -l verbose -d 'Print more details to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
+json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
+yaml\t'The same fields as json'
+csv\t'A table for spreadsheets; only for `scan` and `log show`'"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
+always\t''
+never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -s q -l quiet -d 'Print only errors to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -s v -l verbose -d 'Print more details to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
+json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
+yaml\t'The same fields as json'
+csv\t'A table for spreadsheets; only for `scan` and `log show`'"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
+always\t''
+never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -s q -l quiet -d 'Print only errors to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -s v -l verbose -d 'Print more details to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l at -d 'Show the state after this entry, at a time such as 14:02Z or 10m, or at etcd:REVISION [default: the last]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l diff -d 'Show what changed up to this entry or time' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l key -d 'Show only this key, with its history' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l prefix -d 'Show only keys with this prefix' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l read -d 'Send this read request to your program after each replayed call, as `raftctl call --read` does' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l program -d 'Command of the program [default: the one saved in the node\'s directory]' -r -f -a "(__fish_complete_command)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
+json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
+yaml\t'The same fields as json'
+csv\t'A table for spreadsheets; only for `scan` and `log show`'"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
+always\t''
+never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -s q -l quiet -d 'Print only errors to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -s v -l verbose -d 'Print more details to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l until -d 'Condition to search for, as in \'key=colour value=green\', or \'< 0\' with --read' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l read -d 'Send this read request to your program after each replayed call, as `raftctl call --read` does' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l program -d 'Command of the program [default: the one saved in the node\'s directory]' -r -f -a "(__fish_complete_command)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
+json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
+yaml\t'The same fields as json'
+csv\t'A table for spreadsheets; only for `scan` and `log show`'"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
+always\t''
+never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -s q -l quiet -d 'Print only errors to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -s v -l verbose -d 'Print more details to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l index -d 'Export only these indexes (inclusive): A..B, A.., ..B or A' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
+json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
+yaml\t'The same fields as json'
+csv\t'A table for spreadsheets; only for `scan` and `log show`'"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
+always\t''
+never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -s q -l quiet -d 'Print only errors to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -s v -l verbose -d 'Print more details to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l out -d 'Directory to create; it must not exist' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
+json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
+yaml\t'The same fields as json'
+csv\t'A table for spreadsheets; only for `scan` and `log show`'"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
+always\t''
+never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -s q -l quiet -d 'Print only errors to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -s v -l verbose -d 'Print more details to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
+json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
+yaml\t'The same fields as json'
+csv\t'A table for spreadsheets; only for `scan` and `log show`'"
+complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
+always\t''
+never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -s q -l quiet -d 'Print only errors to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -s v -l verbose -d 'Print more details to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
+complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
+json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
+yaml\t'The same fields as json'
+csv\t'A table for spreadsheets; only for `scan` and `log show`'"
+complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
+always\t''
+never\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l with-log -d 'Include the data directories, with everything that clients have stored'
+complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l redact-values -d 'Replace values in the logs with x, and omit snapshots'
+complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l force -d 'Overwrite an existing file'
+complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -s q -l quiet -d 'Print only errors to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -s v -l verbose -d 'Print more details to stderr'
+complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l settle -d 'Make an unknown outcome final, and print it; the error of the write has the ticket' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -s f -l file -d 'File of data (CSV, JSON, JSON Lines, .env), or with one command per line; `-` is stdin' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand submit; and not __fish_seen_subcommand_from put delete append incr cas txn lease" -l input-format -d 'Format of the file [default: detected from its content]' -r -f -a "csv\t'A table, separated by commas, semicolons, tabs or vertical bars'
@@ -969,29 +1188,6 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from revoke" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from revoke" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand token; and __fish_seen_subcommand_from revoke" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l name -d 'Name of the node [default: the name in the token, or one based on its ID]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l listen -d 'Address to listen on [default: this machine\'s address on the route to the cluster, port 7101 or a free one]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l advertise -d 'Address for other nodes and clients [default: the listen address]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l data-dir -d 'Directory to create for the node [default: one in the state directory]' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l http -d 'IP address and TCP port for health checks and metrics, or `off`, as for `raftctl node`' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l etcd -d 'IP address and TCP port for the etcd v3 API, as for `raftctl node`' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l program -d 'Command that runs your own program, the same as on the other nodes, for `raftctl call`' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
-json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
-yaml\t'The same fields as json'
-csv\t'A table for spreadsheets; only for `scan` and `log show`'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
-always\t''
-never\t''"
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l learner -d 'Never become a voter: keep a copy of the data to serve reads'
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -l prepare -d 'Create the directory without starting the node'
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -s q -l quiet -d 'Print only errors to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -s v -l verbose -d 'Print more details to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand join" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leave" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leave" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand leave" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
@@ -1392,201 +1588,6 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from report" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from report" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and __fish_seen_subcommand_from report" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
-json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
-yaml\t'The same fields as json'
-csv\t'A table for spreadsheets; only for `scan` and `log show`'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
-always\t''
-never\t''"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -s q -l quiet -d 'Print only errors to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -s v -l verbose -d 'Print more details to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "show" -d 'Print log entries'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "verify" -d 'Check the integrity of logs; exits with 7 if one is damaged'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "diff" -d 'Compare logs; exits with 5 if uncommitted entries differ, 7 if committed ones do'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "stat" -d 'Show statistics: number, sizes, terms and times of entries'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "state" -d 'Show keys and values as of an entry, changes between entries, or the history of a key'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "bisect" -d 'Find the entry that first made a condition on a key, or on an answer of your program, true'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "export" -d 'Export a log as JSON Lines'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "import" -d 'Create a log directory from an export, for offline use'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l index -d 'Show only these indexes (inclusive): A..B, A.., ..B or A' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l term -d 'Show only these terms (inclusive): A..B, A.., ..B or A' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l kind -d 'Show only entries of this kind; repeatable' -r -f -a "noop\t'No-op, the first entry of a new leader'
-command\t'Write command'
-config\t'Configuration: members and their roles'
-tick\t'Clock update without a command'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l key -d 'Show only commands on this key' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l prefix -d 'Show only commands on keys with this prefix' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l session -d 'Show only writes of the session whose ID starts with this, as shown by -o json' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l since -d 'Show only entries written since this time (UTC) or age, such as 10m' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l until -d 'Show only entries written up to this time' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l size -d 'Show only entries with this payload size (inclusive): 1KiB..64KiB, 1MiB.., ..100B' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l text -d 'Show only entries that contain this text in the key, the value, the call or the member change' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l limit -d 'Stop after this many entries' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l tail -d 'Show only the last N matching entries' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
-json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
-yaml\t'The same fields as json'
-csv\t'A table for spreadsheets; only for `scan` and `log show`'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
-always\t''
-never\t''"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l reverse -d 'Show the newest entries first'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l all -d 'Show each entry of bookkeeping, such as elections and starts of nodes; any filter does so too'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s f -l follow -d 'Keep printing new entries until interrupted, or until --limit is reached'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l csv -d 'Print comma-separated values with a header line. Formulas get an apostrophe; -o json has the raw text'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s q -l quiet -d 'Print only errors to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s v -l verbose -d 'Print more details to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
-json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
-yaml\t'The same fields as json'
-csv\t'A table for spreadsheets; only for `scan` and `log show`'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
-always\t''
-never\t''"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -s q -l quiet -d 'Print only errors to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -s v -l verbose -d 'Print more details to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from verify" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
-json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
-yaml\t'The same fields as json'
-csv\t'A table for spreadsheets; only for `scan` and `log show`'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
-always\t''
-never\t''"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -s q -l quiet -d 'Print only errors to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -s v -l verbose -d 'Print more details to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
-json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
-yaml\t'The same fields as json'
-csv\t'A table for spreadsheets; only for `scan` and `log show`'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
-always\t''
-never\t''"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -s q -l quiet -d 'Print only errors to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -s v -l verbose -d 'Print more details to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l at -d 'Show the state after this entry, at a time such as 14:02Z or 10m, or at etcd:REVISION [default: the last]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l diff -d 'Show what changed up to this entry or time' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l key -d 'Show only this key, with its history' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l prefix -d 'Show only keys with this prefix' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l read -d 'Send this read request to your program after each replayed call, as `raftctl call --read` does' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l program -d 'Command of the program [default: the one saved in the node\'s directory]' -r -f -a "(__fish_complete_command)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
-json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
-yaml\t'The same fields as json'
-csv\t'A table for spreadsheets; only for `scan` and `log show`'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
-always\t''
-never\t''"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -s q -l quiet -d 'Print only errors to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -s v -l verbose -d 'Print more details to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from state" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l until -d 'Condition to search for, as in \'key=colour value=green\', or \'< 0\' with --read' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l read -d 'Send this read request to your program after each replayed call, as `raftctl call --read` does' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l program -d 'Command of the program [default: the one saved in the node\'s directory]' -r -f -a "(__fish_complete_command)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
-json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
-yaml\t'The same fields as json'
-csv\t'A table for spreadsheets; only for `scan` and `log show`'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
-always\t''
-never\t''"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -s q -l quiet -d 'Print only errors to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -s v -l verbose -d 'Print more details to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from bisect" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l index -d 'Export only these indexes (inclusive): A..B, A.., ..B or A' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
-json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
-yaml\t'The same fields as json'
-csv\t'A table for spreadsheets; only for `scan` and `log show`'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
-always\t''
-never\t''"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -s q -l quiet -d 'Print only errors to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -s v -l verbose -d 'Print more details to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from export" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l out -d 'Directory to create; it must not exist' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
-json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
-yaml\t'The same fields as json'
-csv\t'A table for spreadsheets; only for `scan` and `log show`'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
-always\t''
-never\t''"
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -s q -l quiet -d 'Print only errors to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -s v -l verbose -d 'Print more details to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from import" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
-json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
-yaml\t'The same fields as json'
-csv\t'A table for spreadsheets; only for `scan` and `log show`'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
-always\t''
-never\t''"
-complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -s q -l quiet -d 'Print only errors to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -s v -l verbose -d 'Print more details to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand inspect" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
-complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -s o -l output -d 'Output format; with json, streams are printed as JSON Lines [default: table] [env: RAFTCTL_OUTPUT]' -r -f -a "table\t'Human-readable text'
-json\t'One JSON document, or JSON Lines for streams; each has a "schema" field'
-yaml\t'The same fields as json'
-csv\t'A table for spreadsheets; only for `scan` and `log show`'"
-complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l timeout -d 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l color -d 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]' -r -f -a "auto\t'Only on a terminal, and not if NO_COLOR is set'
-always\t''
-never\t''"
-complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l with-log -d 'Include the data directories, with everything that clients have stored'
-complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l redact-values -d 'Replace values in the logs with x, and omit snapshots'
-complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -l force -d 'Overwrite an existing file'
-complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -s q -l quiet -d 'Print only errors to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -s v -l verbose -d 'Print more details to stderr'
-complete -c raftctl -n "__fish_raftctl_using_subcommand bundle" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -l local -d 'Use a temporary cluster with this many nodes' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -l set -d 'With --local: override a key of the cluster file; repeatable' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand bench" -l mix -d 'Request types and their weights: put, get, cas, incr, append, delete, txn, call' -r
@@ -2333,7 +2334,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l dry-run -d 'Show the plan without changing anything'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l restart-nodes -d 'Restart nodes automatically when they crash'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l background -d 'Run as the supervisor of a detached cluster'
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l adopt -d 'Accept this path for the cluster\'s file, after the file was moved'
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l adopt -d 'Accept this path for the cluster\'s file, after the file was moved; with --fresh, delete the cluster of another file'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l copy -d 'Restore a copy, which refuses the clients of the old cluster; for a test restore, or after a theft'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l external-ca -d 'Keep the CA key off the nodes; sign certificates with `cert sign`'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from up" -l purge -d 'Delete the data of nodes that are removed because the file no longer lists them'
@@ -2499,6 +2500,9 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from status" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from status" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -l set -d 'Override a key of the file; repeatable' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -l etcd -d 'Short for --set etcd=ADDRESS' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -l program -d 'Short for --set program=COMMAND' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -l witness -d 'Short for --set witness=ADDRESS' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"

@@ -10,6 +10,9 @@ use crate::lock::LockError;
 use crate::process;
 use crate::stop::StopError;
 
+/// The next step if the state directory cannot be written.
+pub const OTHER_HOME: &str = "to keep clusters elsewhere, set RAFTCTL_HOME to a directory that you can write to";
+
 impl From<Unreadable> for Failure {
     fn from(error: Unreadable) -> Failure {
         unreadable(&error.path, &error.source)
@@ -63,7 +66,9 @@ impl From<LockError> for Failure {
             LockError::Held { .. } => Failure::new(Code::ClusterLocked, error.to_string())
                 .cause("only one command at a time can change a cluster; nothing was done")
                 .fix(("wait until it is done, then check `", raftctl("cluster ls"), "`")),
-            LockError::Unusable { path, source } => unusable(path, source),
+            LockError::Unusable { path, source } => {
+                unusable(path, source).fix("check its permissions and its disk").or_try(OTHER_HOME)
+            }
             LockError::Interrupted => Failure::interrupted("waiting for another command"),
             _ => Failure::new(Code::ClusterLocked, error.to_string())
                 .cause("it did not finish in time; nothing was done")

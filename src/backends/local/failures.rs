@@ -7,6 +7,7 @@ use std::path::Path;
 
 use raftctl_cluster::applied;
 use raftctl_cluster::check::{self, Obstacle};
+use raftctl_cluster::failures::OTHER_HOME;
 use raftctl_cluster::local::LocalNode;
 use raftctl_cluster::lost::{self, Loss, LostNode};
 use raftctl_cluster::make::MakeError;
@@ -54,6 +55,11 @@ pub fn creation_failure(cluster: &str, error: &MakeError) -> Failure {
             Failure::new(Code::NotCreated, what)
                 .because(error)
                 .fix("move these files elsewhere, or choose another name")
+        }
+        MakeError::Io { source, .. }
+            if matches!(source.kind(), ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem) =>
+        {
+            Failure::new(Code::NotCreated, what).because(error).fix("make that directory writable").or_try(OTHER_HOME)
         }
         _ => Failure::new(Code::NotCreated, what).because(error),
     }

@@ -6,6 +6,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use raftctl_cluster::atomic_file::{self, TemporaryDirectory};
+use raftctl_cluster::failures::OTHER_HOME;
 pub use raftctl_cluster::file_failures::check_output_file;
 use raftctl_cluster::file_failures::{refuse_tilde, unwritable};
 use raftctl_cluster::place;
@@ -60,11 +61,16 @@ pub fn is_free(directory: &Path) -> bool {
     place::blocking_files(directory, place::NODE_FILE).is_ok_and(|names| names.is_empty())
 }
 
+/// `create_directory` for the state directory.
+pub fn create_home(home: &Path) -> Result<(), Failure> {
+    create_directory(home).map_err(|failure| failure.or_try(OTHER_HOME))
+}
+
 /// Creates a directory for data, with its parents.
 ///
 /// # Errors
 /// The directory cannot be created. The error names the obstacle, unlike that of the operating system.
-pub fn create_home(directory: &Path) -> Result<(), Failure> {
+pub fn create_directory(directory: &Path) -> Result<(), Failure> {
     refuse_tilde(Code::StateDirectory, directory)?;
     let failed = |error: &io::Error| {
         let failure = Failure::new(Code::StateDirectory, format!("cannot use {}", directory.display()));

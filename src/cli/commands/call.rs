@@ -89,7 +89,10 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         settle::send_single(context, node, what, &call, |error| failure(context, what, error))?
     };
     match reply.result {
-        Ok(Done::Called { answer }) => print(context, answer.as_ref(), reply.at, reply.node),
+        Ok(Done::Called { answer }) => {
+            let printed = print(context, answer.as_ref(), reply.at, reply.node);
+            if arguments.read { printed } else { context.printer.after_write(what, reply.at.0, printed) }
+        }
         _ => Err(remote::unexpected_answer(what)),
     }
 }

@@ -81,6 +81,12 @@ pub fn translated(mut line: TypedLine) -> (TypedLine, Option<clap::Error>) {
     (line, refusal)
 }
 
+/// The start of a line, with the command of raftctl in place of that of another tool; none if it has no such command.
+pub fn with_translated_command(line: &TypedLine) -> Option<TypedLine> {
+    let (places, other) = command_places(line);
+    with_own_command(line, &places, other?)
+}
+
 /// Whether a line of etcdctl has options that would mean something else here, or be lost.
 fn has_no_equivalent(line: &TypedLine) -> bool {
     let has = |option: &str| line.options().iter().any(|word| word.split('=').next() == Some(option));

@@ -29,7 +29,7 @@ const EVERYDAY: [(&str, &str); 12] = [
 const FIRST_SCREEN_END: &str = "\
 Try it: raftctl cluster up -d && raftctl put colour green && raftctl get colour
 
-`raftctl --help` lists all commands and the global options.
+`raftctl --help` lists node, join, submit, log, inspect and all other commands.
 `raftctl COMMAND --help` explains one command, with examples.";
 
 /// The heading of the hidden commands such as `put`, which stand for a command below `submit`.

@@ -47,7 +47,11 @@ pub fn advice(error: &clap::Error, line: &TypedLine) -> Option<Advice> {
     let command = facts::command(&root, &command_line(line).command)?;
     let wrong = context_text(error, ContextKind::InvalidArg)?;
     match error.kind() {
-        ErrorKind::UnknownArgument if wrong.starts_with('-') => for_option(line, command, &wrong),
+        ErrorKind::UnknownArgument if wrong.starts_with('-') => {
+            // The parser proposes an option that only looks similar, such as `--identity` for `--id`.
+            let own = own_option(command, &wrong).filter(|_| error.get(ContextKind::SuggestedArg).is_some());
+            for_option(line, command, &wrong).or_else(|| Some(format!("use {} instead of {wrong}", own?).into()))
+        }
         ErrorKind::UnknownArgument => for_argument(line, command, &wrong),
         ErrorKind::InvalidValue if wrong.starts_with("--output") => {
             for_format(line, command, &context_text(error, ContextKind::InvalidValue)?)
@@ -91,12 +95,31 @@ fn for_option(line: &TypedLine, command: &clap::Command, option: &str) -> Option
         let is_live = command.get_name() == "status" && ["--watch", "--follow", "-f"].contains(&option);
         is_live.then(|| raftctl("top").into())
     };
-    as_arguments(line, command)
+    as_put(line, command, option)
+        .or_else(|| as_arguments(line, command))
         .or_else(synonym)
         .or_else(count)
         .or_else(with_two_dashes)
         .or_else(follows)
         .or_else(|| with_subcommand(line, command))
+}
+
+/// The option of this command for which other tools have the name `option`.
+fn own_option(command: &clap::Command, option: &str) -> Option<&'static str> {
+    let mut meant = SYNONYMS.iter().filter(|(_, others)| others.contains(&option)).map(|(own, _)| *own);
+    meant.find(|own| command.get_arguments().any(|real| real.get_long() == own.strip_prefix("--")))
+}
+
+/// The advice for `submit --key a --value b`. With a file, these options mean its columns.
+fn as_put(line: &TypedLine, command: &clap::Command, option: &str) -> Option<Advice> {
+    let is_named = command.get_name() == "submit" && ["--key", "--value"].contains(&option);
+    let put = command.find_subcommand("put").filter(|_| is_named)?;
+    let longer = replaced(line, *command_places(line).0.last()?, &["submit", "put"]);
+    if line.has(&["-", "-f", "--file"]) {
+        return None;
+    }
+    let is_bare = line.clone().omit("--key").omit("--value").0.iter().all(|word| !word.starts_with('-'));
+    as_arguments(&longer, put).or_else(|| is_bare.then(|| raftctl("submit put").with("KEY VALUE").into()))
 }
 
 /// The line without options that only name an argument, as in `put --key a --value b`.

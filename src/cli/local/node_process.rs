@@ -118,7 +118,7 @@ fn save_own_program(context: &Context, dir: &Path) -> Result<(), Failure> {
 }
 
 /// Writes changed settings into `node.yaml`. If the directory is damaged, the start of the node reports that.
-pub fn remember(context: &Context, said: &Said<'_>) -> Result<(), Failure> {
+fn remember(context: &Context, said: &Said<'_>) -> Result<(), Failure> {
     if NodeFile::read(said.directory).is_err() {
         return Ok(());
     }

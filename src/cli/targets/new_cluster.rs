@@ -19,7 +19,7 @@ use raftctl_raft::Index;
 use raftctl_storage::layout;
 use raftctl_transport::identity::Declarations;
 
-use crate::base::files::{create_home, refuse_used};
+use crate::base::files::{create_directory, create_home, refuse_used};
 use crate::targets::node_settings::NodeSettings;
 use crate::targets::saved_contexts;
 use crate::targets::selection;
@@ -109,9 +109,8 @@ pub fn make_single_node(context: &Context, wanted: &SingleNode<'_>) -> Result<Cr
         backup: wanted.settings.backup.clone(),
     };
     spec.set_only_node(wanted.name, own);
-    for parent in [Some(home.as_path()), node.parent()].into_iter().flatten() {
-        create_home(parent)?;
-    }
+    create_home(&home)?;
+    node.parent().map_or(Ok(()), create_directory)?;
     let (backup, node_dir) = (wanted.backup, Some(node.as_path()));
     let (external_ca, entry_version) = (wanted.external_ca, wanted.entry_version);
     let new_cluster =

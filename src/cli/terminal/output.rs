@@ -334,6 +334,17 @@ impl Printer {
         }
     }
 
+    /// Flushes the `printed` result of a write. If the output fails, the error says that `what` took effect, so that the
+    /// user does not repeat it.
+    pub fn after_write<T>(&self, what: &str, revision: u64, printed: Result<T, Failure>) -> Result<T, Failure> {
+        printed.and_then(|result| self.flush().map(|()| result)).map_err(|failure| match failure.code {
+            raftctl_diagnostic::Code::OutputFailed => failure
+                .also(&format!("{what} was applied, at revision {revision}"))
+                .fix("do not repeat the command; only its output is lost"),
+            _ => failure,
+        })
+    }
+
     /// The outcome of two parts of the work. If both have failed, the first failure decides, and the second one is
     /// printed as a warning.
     pub fn combined<T>(&self, outcome: Result<T, Failure>, other: Option<Failure>) -> Result<T, Failure> {

@@ -11,7 +11,7 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 
 use super::over_ssh;
 use super::remembered::original_description;
-use super::request::refuse_hosts;
+use super::request::{overrides, refuse_hosts};
 use super::show::{Comparison, show_diff};
 use super::this_machine::ThisMachine;
 use crate::Context;
@@ -40,10 +40,24 @@ pub struct Args {
     /// Override a key of the file; repeatable
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
+
+    /// Short for --set etcd=ADDRESS
+    #[arg(long, value_name = "ADDRESS")]
+    pub etcd: Option<String>,
+
+    /// Short for --set program=COMMAND
+    #[arg(long, value_name = "COMMAND")]
+    pub program: Option<String>,
+
+    /// Short for --set witness=ADDRESS
+    #[arg(long, value_name = "ADDRESS")]
+    pub witness: Option<String>,
 }
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
-    let Args { file, set } = arguments;
+    let Args { file, set, etcd, program, witness } = arguments;
+    let short = [("etcd", etcd.as_deref()), ("program", program.as_deref()), ("witness", witness.as_deref())];
+    let set = overrides(&set, &short);
     let (cluster, (spec, file)) = match file {
         None => {
             if let Some(saved) = selection::on_hosts(context)? {

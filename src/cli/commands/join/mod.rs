@@ -21,15 +21,15 @@ use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
 use crate::connection::new_member::{Place, Prepared, check_joined, prepare};
-use crate::local::node_process::{self, Said, remember, save, start};
-use crate::targets::node_settings::NodeFlags;
+use crate::local::node_process::{self, Said, save, start};
+use crate::targets::node_settings::{NodeFlags, other_hosts};
 use crate::terminal::output::object;
 
 mod watch;
 
 /// Add a new node on this machine to a cluster
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::Heading("Manage members and certificates"), add = facts::chooses_no_cluster())]
+#[command(add = facts::Heading("Run clusters"), add = facts::chooses_no_cluster())]
 #[command(after_help = "\
 Examples:
   # on a server, with your own hosts and paths:
@@ -69,6 +69,10 @@ pub struct Args {
     #[arg(long, value_name = "ADDRESS")]
     pub etcd: Option<String>,
 
+    /// Additional host name by which etcd clients reach the node, for its certificate; repeatable, or `off`
+    #[arg(long, value_name = "HOST", value_delimiter = ',')]
+    pub etcd_name: Vec<String>,
+
     /// Command that runs your own program, the same as on the other nodes, for `raftctl call`
     #[arg(long, value_name = "COMMAND")]
     pub program: Option<String>,
@@ -89,9 +93,12 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let services = NodeFlags {
         http: arguments.http.clone(),
         etcd: arguments.etcd.clone(),
+        etcd_name: arguments.etcd_name.clone(),
         program: arguments.program.clone(),
         ..NodeFlags::default()
     };
+    // An invalid name must not use up the token.
+    other_hosts(&services, &NodeFlags::in_environment(&context.environment))?;
     if let Some(dir) = arguments.data_dir.as_deref().filter(|dir| has_joined(dir)) {
         check_joined(dir, offered_token(&arguments.token).as_ref())?;
         let known = NodeFile::read(dir).map(|file| format!(" {} as {}", file.cluster, file.name));
@@ -99,13 +106,11 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         let listen = arguments.listen.map(|address| address.to_string());
         let settings = NodeFlags { listen, advertise: arguments.advertise.clone(), ..services };
         let given = Said { directory: dir, file: None, name: None, settings: &settings };
-        if arguments.prepare {
-            remember(context, &given)?;
-            print_known(context, dir)?;
-            return Ok(Exit::Done);
-        }
         save(context, &given)?;
         print_known(context, dir)?;
+        if arguments.prepare {
+            return Ok(Exit::Done);
+        }
         return node_process::run(context, dir.to_path_buf(), Supervision::None, ENTRY_VERSION_NEWEST);
     }
     let token = read_token(context, &arguments.token)?;
@@ -127,7 +132,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     }
     let given = Said { directory: &prepared.directory, file: None, name: None, settings: &services };
     if arguments.prepare {
-        remember(context, &given)?;
+        save(context, &given)?;
         context
             .printer
             .note(format_args!("start it with: raftctl node --data-dir {}", quoted_path(&prepared.directory)));

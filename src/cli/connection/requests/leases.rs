@@ -138,11 +138,12 @@ async fn grant(context: &Context, arguments: &GrantArgs, client: &mut Client) ->
     let ttl_ms = u64::try_from(arguments.ttl.as_millis()).unwrap_or(u64::MAX);
     let granted = send(context, client, "the request", &DataRequest::grant_lease(id, ttl_ms)).await?;
     granted.result.map_err(|why| remote::not_done("the grant", why))?;
-    match context.printer.is_table() {
-        true => context.printer.line(store::lease_text(id))?,
-        false => context.printer.document("raftctl.lease/v1", &LeaseView::renewed(id, ttl_ms, Some(0)))?,
-    }
-    Ok(Exit::Done)
+    let printed = match context.printer.is_table() {
+        true => context.printer.line(store::lease_text(id)),
+        false => context.printer.document("raftctl.lease/v1", &LeaseView::renewed(id, ttl_ms, Some(0))),
+    };
+    let what = format!("the grant of lease {}", store::lease_text(id));
+    context.printer.after_write(&what, granted.at.0, printed).map(|()| Exit::Done)
 }
 
 async fn keep_alive(context: &Context, arguments: &KeepAliveArgs, client: &mut Client) -> Result<Exit, Failure> {

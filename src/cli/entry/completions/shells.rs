@@ -16,6 +16,8 @@ use raftctl_inspect::text;
 use super::expansion::Expansion;
 use super::offers;
 use super::typed::{self, Typed, meaning};
+use crate::entry::habits::with_translated_command;
+use crate::text::typed_line::TypedLine;
 
 /// All supported shells.
 pub(super) const SHELLS: Shells<'static> =
@@ -200,9 +202,14 @@ fn with_help(word: String, separator: char, help: &str) -> String {
 /// The possible completions at the end of `words`. Behind `--` stands a command of the user, with files.
 fn complete_words(
     command: &mut clap::Command,
-    words: Vec<String>,
+    mut words: Vec<String>,
     directory: Option<&Path>,
 ) -> io::Result<Vec<CompletionCandidate>> {
+    if let [program, typed @ .., last] = &words[..]
+        && let Some(own) = with_translated_command(&TypedLine(typed.to_vec()))
+    {
+        words = [vec![program.clone()], own.0, vec![last.clone()]].concat();
+    }
     if let Some(candidates) = offers::for_command_of_user(command, &words) {
         return Ok(candidates);
     }

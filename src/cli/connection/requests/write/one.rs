@@ -218,6 +218,18 @@ pub fn report(
     reply: DataReply,
     began: Instant,
 ) -> Result<Exit, Failure> {
+    let revision = reply.at.0;
+    let printed = print_reply(context, write, options, reply, began);
+    context.printer.after_write(&format!("the {}", write.word), revision, printed)
+}
+
+fn print_reply(
+    context: &Context,
+    write: &Write,
+    options: &WriteOptions,
+    reply: DataReply,
+    began: Instant,
+) -> Result<Exit, Failure> {
     let DataReply { at: revision, term, result, receipt: stages, node, .. } = reply;
     let (done, term) = (result.map_err(|why| write.failure(why, options.base64))?, term.unwrap_or_default());
     let millis = began.elapsed().as_secs_f64() * 1_000.0;
