@@ -81,6 +81,11 @@ fn a_role_bounds_what_a_client_may_do_and_its_revocation_ends_it_at_once() {
     let revoked = home.ok(&["cert", "revoke", "eyes", "--timeout", "30s"]);
     assert!(revoked.stderr.contains("raftctl member allow-stop --dry-run n3"), "{revoked:?}");
     home.ok(&["member", "allow-stop", "--dry-run", "n3", "--timeout", "30s"]);
+
+    let set = ["config", "set", "limits.max_value_size=3MiB", "--timeout", "30s"];
+    let said = home.ok(&set).stderr;
+    assert!(said.contains("no confirmation from n3:") && !said.contains("all members"), "{said}");
+    assert_eq!(home.json(&set)["unconfirmed"], json!(["n3"]), "a repeated command asks again");
 }
 
 /// A process with a client's certificate, and everything else right, pretends to be n1.

@@ -83,9 +83,10 @@ fn a_machine_whose_node_has_joined_sees_the_whole_cluster() {
     let (home, there) = (Home::alone(&[]), Home::new());
     home.ok(&["submit", "put", "colour", "green"]);
     let token = home.ok(&["token", "create"]).stdout;
-    let join = ["join", token.trim(), "--prepare"];
+    let join = ["join", token.trim(), "--prepare", "--etcd-name", "etcd.example"];
     let joined = there.json(&[&join[..], &["--learner", "--name", "n2", "--listen", "127.0.0.1:0"]].concat());
     let place = joined["data_dir"].as_str().expect("a path");
+    assert!(there.ok(&["config", "view", "--data-dir", place]).stdout.contains("etcd.example"));
     assert_eq!(there.json(&[&join[..], &["--data-dir", place]].concat()), joined, "a script may join again");
     there.ok(&["cluster", "start", "n2"]);
     assert_eq!(there.ok(&["get", "colour", "--node", "leader"]).stdout, "green\n");

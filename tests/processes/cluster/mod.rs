@@ -24,6 +24,7 @@ mod directories;
 mod faults;
 mod files;
 mod forming;
+mod guessed_files;
 mod members;
 mod parallel;
 mod restarts;

@@ -271,3 +271,69 @@ fn join_warns_of_a_visible_token_only_if_it_got_one() {
     let ran = Home::new().run(&["join", "127.0.0.1:7101", "--learner"]);
     assert!(!ran.stderr.contains("warning") && ran.stderr.contains("raftctl join - --learner"), "{ran:?}");
 }
+
+#[test]
+fn one_project_deletes_the_cluster_of_another_only_if_its_user_insists() {
+    let home = Home::new();
+    works(&home, "mkdir .a .b; echo '{cluster: demo, nodes: 1}' | tee .a/raftctl.yaml >.b/raftctl.yaml");
+    works(&home, "raftctl cluster up -d .a/raftctl.yaml; raftctl put colour green");
+    for (line, insist) in [
+        ("up -d raftctl.yaml --fresh", "--adopt"),
+        ("up -d --fresh", "--cluster demo"),
+        ("down --purge", "--cluster demo"),
+    ] {
+        let said = typed(&home, &format!("cd .b; raftctl cluster {line} --yes")).stderr;
+        assert!(said.contains("E0208") && said.contains(insist) && !said.contains("--yes"), "{line}: {said}");
+    }
+    assert_data(&home, "demo");
+    let reset = "raftctl cluster up -d .b/raftctl.yaml --fresh";
+    for (edit, exit) in [("echo '{cluster: other, nodes: 1}' >", 0), ("rm", 0), ("echo 'half edited: [' >", 2)] {
+        assert_eq!(typed(&home, &format!("{edit} .a/raftctl.yaml; {reset} --dry-run")).exit, exit, "{edit}");
+    }
+    works(&home, &format!("{reset} --adopt --yes"));
+    assert_eq!(home.run(&["get", "colour"]).exit, 3);
+}
+
+#[test]
+#[ignore = "thorough"]
+fn the_advised_replacement_keeps_the_options_of_the_cluster() {
+    let home = Home::new();
+    let options = "--set limits.max_value_size=3MiB --etcd 127.0.0.1:0";
+    works(&home, &format!("echo '{{cluster: demo, nodes: 3}}' >f.yaml; raftctl cluster up -d f.yaml {options}"));
+    assert_eq!(works(&home, "cat demo/overrides.yaml").stdout, include_str!("../../formats/overrides-1.yaml"));
+    assert!(!works(&home, "raftctl cluster up -d").stderr.contains("differs"), "the file was not edited");
+    let said = typed(&home, "raftctl cluster stop n3; rm -r demo/nodes/n3/data; raftctl cluster start n3").stderr;
+    works(&home, &format!("{} --yes", advised(&said, "E0212")));
+    works(&home, &format!("raftctl cluster diff f.yaml {options}"));
+    works(&home, "raftctl cluster up -d f.yaml --etcd 127.0.0.1:0 --yes; ! grep limits demo/overrides.yaml");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn learners_are_no_majority_that_could_replace_a_lost_voter() {
+    let home = Home::new();
+    let nodes = "[{name: n1}, {name: n2}, {name: n3, role: learner}]";
+    works(&home, &format!("echo '{{cluster: demo, nodes: {nodes}}}' >f.yaml; raftctl cluster up -d f.yaml"));
+    works(&home, "raftctl cluster down; rm -r demo/nodes/n1");
+    for line in ["raftctl cluster start n1", "raftctl cluster start --timeout 2s"] {
+        let said = typed(&home, line).stderr;
+        assert!(said.contains("raftctl recover") && !said.contains("replace n1"), "{line}: {said}");
+    }
+}
+
+#[test]
+fn an_unusable_home_names_the_variable_for_another_one() {
+    let said = typed(&Home::new(), "touch file; RAFTCTL_HOME=file/home raftctl cluster run -- true").stderr;
+    assert!(said.contains("set RAFTCTL_HOME"), "{said}");
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "it needs /dev/full")]
+fn a_write_whose_output_fails_says_that_it_was_applied() {
+    let home = Home::alone(&[]);
+    for line in ["incr count", "incr count -o json", "leases grant 1m"] {
+        let ran = typed(&home, &format!("raftctl {line} >/dev/full"));
+        assert!(ran.exit == 1 && ran.stderr.contains("was applied, at revision"), "{line}: {ran:?}");
+    }
+    assert_eq!(home.ok(&["get", "count"]).stdout, "2\n");
+}

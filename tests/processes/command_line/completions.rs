@@ -204,6 +204,7 @@ fn a_script_of_an_earlier_version_gets_plain_keys_only(home: &Home) {
     };
     wait_until("a plain key is offered", || offered("user") == "user:17");
     assert_eq!(offered("semi"), "");
+    wait_until("`del` offers keys", || home.follow("COMPLETE=fish raftctl -- raftctl del user").stdout == "user:17\n");
 }
 
 /// The fixed script in `completions/` knows commands and flags, but no keys. It also completes names of files.

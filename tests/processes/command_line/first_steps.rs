@@ -14,6 +14,10 @@ fn the_first_screen_fits_a_terminal_and_the_long_help_lists_every_command() {
         let words: Vec<&str> = command.split(' ').chain(["-h"]).collect();
         assert!(home.ok(&words).stdout.contains(&format!("Usage: raftctl {command}")), "{command}");
     }
+    let narrow = home.follow("COLUMNS=80 raftctl --help").stdout;
+    for name in ["cluster", "node", "join", "submit", "log", "inspect"] {
+        assert!(narrow.lines().take(23).any(|line| line.starts_with(&format!("  {name} "))), "{name} comes late");
+    }
     // Only other commands run `host`.
     for name in raftctl::cli::help::command_names(&[]).iter().filter(|name| *name != "host") {
         assert!(all.contains(&format!("\n  {name} ")), "--help lacks {name}");
@@ -91,4 +95,36 @@ fn the_files_of_tokens_and_clusters_are_completed() {
     shell.ok("touch token.txt shop.yaml");
     assert_eq!(shell.ok("COMPLETE=fish raftctl -- raftctl join @to"), "@token.txt");
     assert_eq!(shell.ok("COMPLETE=fish raftctl -- raftctl cluster down sh"), "shop.yaml");
+}
+
+#[test]
+fn a_guessed_option_leads_to_the_one_with_that_meaning() {
+    let home = Home::new();
+    for (line, advice) in [
+        ("node --id 1", "use --name instead of --id"),
+        ("submit --key a --value b", "raftctl submit put a b"),
+        ("submit --key a", "raftctl submit put KEY VALUE"),
+        ("submit -f a.csv --key id", "--key-column id"),
+    ] {
+        let said = home.follow(&format!("raftctl {line}")).stderr;
+        assert!(said.contains(advice), "{line}: {said}");
+    }
+}
+
+#[test]
+fn a_temporary_cluster_uses_only_the_stores_in_its_options() {
+    let home = Home::new();
+    let mut shell = home.reader();
+    shell.ok("mkdir store share own-store own-share");
+    shell.ok(
+        r#"echo "{cluster: shop, nodes: 2, witness: $PWD/share, backup: {to: $PWD/store, encrypt: false}}" >f.yaml"#,
+    );
+    let view = r#"sh -c 'cd / && raftctl config view --data-dir "$RAFTCTL_HOME/$RAFTCTL_CLUSTER/nodes/n1" && raftctl config export'"#;
+    let plain = shell.ok(&format!("RAFTCTL_HOME=.. raftctl cluster run f.yaml -- {view}"));
+    assert!(plain.contains("`backup.to` of its file") && plain.contains("`witness` of its file"), "{plain}");
+    assert!(!plain.contains("/store") && !plain.contains("/share"), "{plain}");
+    let options = "--set backup.to=$PWD/own-store --set witness=$PWD/own-share";
+    let own = shell.ok(&format!("raftctl cluster run f.yaml {options} -- {view}"));
+    assert!(own.contains("/own-store") && own.contains("/own-share"), "{own}");
+    shell.ok("rmdir store share");
 }

@@ -38,7 +38,10 @@ pub fn a_file_is_compared_before_its_cluster_exists_and_after_a_change_by_hand(m
     let result: Value = serde_json::from_str(&applied.stdout).unwrap();
     assert_has(&result["warnings"].to_string(), &["not-in-force", "limits.max_value_size: 1KiB in the cluster"]);
     // Applying the file alone would undo a `--set`.
-    machines.fails("cluster scale 3 --cluster prod", &["raftctl cluster up ", " FILE"]);
+    machines.fails(
+        "cluster scale 3 --cluster prod",
+        &["raftctl cluster up ", "/prod.yaml --cluster prod --set etcd=0.0.0.0:2379"],
+    );
 }
 
 pub fn a_node_follows_the_address_of_its_host_only_when_the_user_agrees(machines: &Machines) {
