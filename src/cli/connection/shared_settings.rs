@@ -13,13 +13,12 @@ use crate::Context;
 use crate::connection::admin_events::warn_of_unconfirmed;
 use crate::connection::{admin, remote};
 
-/// Changes these settings, each `KEY=VALUE`, with a client of its own.
-pub fn change_shared(context: &Context, wanted: &[String]) -> Result<(), Failure> {
+/// Changes these settings, each `KEY=VALUE`, with a client of its own. Returns `unconfirmed_members`.
+pub fn change_shared(context: &Context, wanted: &[String]) -> Result<Vec<String>, Failure> {
     admin::request(context, CHANGE, async |admin| {
         let config = admin.configuration().await?.config;
         shared_settings::bring_into_force(admin, wanted).await?;
-        unconfirmed_members(context, admin, &config).await;
-        Ok(())
+        Ok(unconfirmed_members(context, admin, &config).await)
     })
 }
 

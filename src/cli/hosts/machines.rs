@@ -287,7 +287,8 @@ impl Workstation for HostMachines<'_> {
     }
 
     fn operator(&self) -> Result<Box<dyn Operator + '_>, Failure> {
-        Ok(Box::new(ClusterOperator::new(&self.access()?.context, &self.cluster, &*self.is_interrupted).on_hosts()))
+        let operator = ClusterOperator::new(&self.access()?.context, &self.cluster, &*self.is_interrupted);
+        Ok(Box::new(operator.with_findings(&self.findings).on_hosts()))
     }
 
     fn knows_leader(&self, timeout: Duration) -> Result<bool, Failure> {

@@ -119,3 +119,14 @@ fn settings_change_without_a_restart_and_stay() {
     let text = home.ok(&["config", "export"]).stdout;
     assert!(text.contains("election_timeout: 1s") && text.contains("max_value_size: 100B"), "{text}");
 }
+
+#[test]
+#[ignore = "thorough"]
+fn cluster_up_does_not_claim_a_change_for_a_member_that_is_cut_off() {
+    let home = Home::up(&[]);
+    home.ok(&["cluster", "isolate", "n3"]);
+    home.ok(&["submit", "put", "colour", "green"]);
+    let said = home.run(&["cluster", "up", "--set", "limits.max_value_size=3MiB", "-v", "-o", "json"]);
+    assert!(said.stderr.contains("no confirmation from") && !said.stderr.contains("are applied"), "{said:?}");
+    assert!(said.stdout.contains(r#""unconfirmed""#), "{said:?}");
+}

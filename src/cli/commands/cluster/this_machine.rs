@@ -217,7 +217,7 @@ impl<'a> ThisMachine<'a> {
     }
 
     fn local_operator(&self) -> ClusterOperator<'_> {
-        ClusterOperator::new(self.context, self.cluster, &*self.is_interrupted)
+        ClusterOperator::new(self.context, self.cluster, &*self.is_interrupted).with_findings(&self.findings)
     }
 
     /// The context for requests to the nodes with this time limit.

@@ -21,6 +21,7 @@ use super::supervision::{Message, Supervision, UP_SCHEMA};
 use super::this_machine::ThisMachine;
 use crate::Context;
 use crate::base::threads;
+use crate::local::clusters::findings::Findings;
 use crate::local::clusters::{self, wait_until_ready};
 use crate::targets::selection::LocalCluster;
 use crate::terminal::plan::Finding;
@@ -72,7 +73,7 @@ fn apply(
     let supervision = Supervision::new(context, request, has_created(&round.plan.actions), main_thread);
     let machine = ThisMachine::of_request(context, request).under(&supervision, &round);
     match driver.run(&machine.backend(), round).map_err(|halt| explained(cluster, &machine, &driver, halt)) {
-        Ok(last) if driver.done.contains(&Action::Observe) => print_verdict(context, cluster, &last),
+        Ok(last) if driver.done.contains(&Action::Observe) => print_verdict(context, cluster, &last, &machine.findings),
         Ok(_) => {}
         // The nodes keep running.
         Err(failure) if supervision.is_in_foreground() => context.printer.failure(&failure),
@@ -100,12 +101,14 @@ fn apply(
 }
 
 /// Says whether the changes of a running cluster have removed all differences.
-fn print_verdict(context: &Context, cluster: &LocalCluster, last: &Round) {
+fn print_verdict(context: &Context, cluster: &LocalCluster, last: &Round, findings: &Findings) {
     let steps = &last.plan.steps;
     if steps.changes.is_empty() {
         return;
     }
-    let verdict = if steps.differences.iter().all(|difference| difference.edited) {
+    let verdict = if findings.has_unconfirmed() {
+        "the changes are committed, but not all members have confirmed them"
+    } else if steps.differences.iter().all(|difference| difference.edited) {
         "all changes are applied"
     } else {
         "the edits are applied; what was left unchanged still differs from the file"

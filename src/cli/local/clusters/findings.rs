@@ -1,6 +1,6 @@
 //! The words for findings that plans have wherever the nodes run, and the findings of one command.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 
 use raftctl_admin::settings::clients_need_upgrade;
 use raftctl_backends::local::failures::wrong_placement;
@@ -20,6 +20,7 @@ use crate::terminal::plan::Finding;
 pub struct Findings {
     warnings: RefCell<Vec<Finding>>,
     notes: RefCell<Vec<String>>,
+    has_unconfirmed: Cell<bool>,
 }
 
 impl Findings {
@@ -50,6 +51,19 @@ impl Findings {
             }
             self.add(context, Finding::warning(kind, message.to_owned()));
         }
+    }
+
+    /// Puts into the result which members have not confirmed new settings. The user has already been warned.
+    pub fn add_unconfirmed(&self, members: &[String]) {
+        if !members.is_empty() {
+            let message = format!("the new settings are not confirmed by {}", members.join(", "));
+            self.warnings.borrow_mut().push(Finding::warning("unconfirmed", message));
+            self.has_unconfirmed.set(true);
+        }
+    }
+
+    pub fn has_unconfirmed(&self) -> bool {
+        self.has_unconfirmed.get()
     }
 
     /// Each new plan of a command may have the same notes as the last.

@@ -21,6 +21,7 @@ use raftctl_kv::api::problems::Gate;
 use raftctl_kv::codec::token::Token;
 use raftctl_raft::Config;
 
+use super::findings::Findings;
 use super::{ProgressPrinter, context_of, start_failure};
 use crate::Context;
 use crate::connection::invitations::invite;
@@ -40,6 +41,7 @@ pub struct ClusterOperator<'a> {
     is_interrupted: &'a dyn Fn() -> bool,
     /// The name under which it takes the permit to stop a node.
     holder: String,
+    findings: Option<&'a Findings>,
 }
 
 impl<'a> ClusterOperator<'a> {
@@ -51,7 +53,13 @@ impl<'a> ClusterOperator<'a> {
     ) -> ClusterOperator<'a> {
         // The lock for restarts keeps the commands on one machine apart.
         let holder = format!("a restart on {}", rustix::system::uname().nodename().to_string_lossy());
-        ClusterOperator { context: context_of(context, cluster), cluster, is_interrupted, holder }
+        ClusterOperator { context: context_of(context, cluster), cluster, is_interrupted, holder, findings: None }
+    }
+
+    /// Adds its warnings to the result of the command.
+    #[must_use]
+    pub fn with_findings(self, findings: &'a Findings) -> ClusterOperator<'a> {
+        ClusterOperator { findings: Some(findings), ..self }
     }
 
     fn take_permit(&self, node: &str, purpose: Purpose) -> Result<(), Failure> {
@@ -157,7 +165,11 @@ impl Membership for ClusterOperator<'_> {
     }
 
     fn change_settings(&self, wanted: &[String]) -> Result<(), Failure> {
-        change_shared(&self.context, wanted)
+        let unconfirmed = change_shared(&self.context, wanted)?;
+        if let Some(findings) = self.findings {
+            findings.add_unconfirmed(&unconfirmed);
+        }
+        Ok(())
     }
 
     fn take_permit_to_leave(&self, node: &str) -> Result<(), Failure> {

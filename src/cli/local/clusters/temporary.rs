@@ -168,7 +168,7 @@ impl TemporaryCluster {
         wait_until_ready(context, &self.0.cluster, &[], is_interrupted)?;
         // Only a leader can give a cluster its witness.
         match witness.filter(|_| !is_interrupted()) {
-            Some(address) => change_shared(context, &[format!("witness={address}")]),
+            Some(address) => change_shared(context, &[format!("witness={address}")]).map(drop),
             None => Ok(()),
         }
     }
