@@ -19,8 +19,8 @@ use raftctl_kv::api::{Answer, ClientId, Refused, Request, RequestBody, Response}
 use raftctl_kv::codec::client::{WireAnswer, WireResponse, command_bytes};
 use raftctl_kv::codec::peer::PeerMessage;
 use raftctl_observe::{Level, Log, describe, severity};
-use raftctl_raft::{Event, Fault, NodeId, Time};
-use raftctl_replica::serving::add_note;
+use raftctl_raft::{Event, Fault, Message, NodeId, Time};
+use raftctl_replica::serving::{Obstacle, add_note};
 use raftctl_replica::{Input, Outputs, Replica};
 use raftctl_storage::kept_logs::SharedOldestState;
 use raftctl_storage::{SyncLatency, begin_recovery, layout};
@@ -168,7 +168,7 @@ impl EventLoop {
             let (mut done, mut renewed, mut page_request, mut state_query, mut answered) =
                 (None, None, None, None, None);
             let deadline = self.deadline(stopping.as_ref(), &outputs, &batching);
-            let can_take = !self.journal.is_full();
+            let can_take = self.takes_events();
             tokio::select! {
                 biased;
                 signal = shutdown.signal() => match stopping {
@@ -235,6 +235,12 @@ impl EventLoop {
         self.note_memory();
         self.note_history();
         self.note_round_trips();
+    }
+
+    /// Events wait while the journal is full. That would silence a node with a frozen disk, so such a follower takes
+    /// them, and drops the messages that could cause a write.
+    fn takes_events(&self) -> bool {
+        !self.journal.is_full() || !self.replica.is_leader() && self.condition().obstacle == Some(Obstacle::FrozenDisk)
     }
 
     fn may_stop(&self) -> bool {
@@ -372,7 +378,7 @@ impl EventLoop {
         self.follow_old_volume();
         self.take_results(done);
         // A timer or another request may have begun this turn, while network events have to wait for the journal.
-        let can_take = !self.journal.is_full();
+        let can_take = self.takes_events();
         let (now, wall) = (gather(arrived, can_take, &mut self.events, bytes_of, || self.clock.now()), wall_ms());
         if self.cuts.expire(now) {
             self.note_cuts();
@@ -423,7 +429,10 @@ impl EventLoop {
         if self.story.is_detailed() {
             self.story.note_got(now, self.replica.core(), &message.envelope, is_cut);
         }
-        if !is_cut {
+        let envelope = &message.envelope;
+        let writes_nothing =
+            || matches!(envelope.message, Message::Heartbeat(_)) && envelope.term == self.replica.core().term();
+        if !is_cut && (!self.journal.is_full() || writes_nothing()) {
             self.serving.monitor.take_message(now, &message, &self.replica);
             self.replica.step(now, wall, Input::Peer(message));
         }

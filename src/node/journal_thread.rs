@@ -79,7 +79,7 @@ impl JournalThread {
         Ok(JournalThread { batches: Some(sender), shared, thread: Some(thread), open: Vec::new() })
     }
 
-    /// Submits a batch. While `is_full`, the caller takes no network events, so that only its own writes still come.
+    /// Submits a batch. While `is_full`, the caller takes no network events that write, so that only its own writes still come.
     pub fn submit(&mut self, batch: WriteBatch) {
         let has_room = self.open.len() < JOURNAL_BATCHES_MAX + OWN_BATCHES_MAX;
         assert!(has_room, "a turn without network events writes little");
@@ -94,7 +94,7 @@ impl JournalThread {
         *self.shared.job.lock().expect("no holder of the lock panics") = Some(job);
     }
 
-    /// Whether the event loop must take no network events now.
+    /// Whether the event loop must take no network events that cause a write.
     pub fn is_full(&self) -> bool {
         self.open.len() >= JOURNAL_BATCHES_MAX
     }
