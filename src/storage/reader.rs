@@ -208,6 +208,8 @@ pub(crate) struct Known {
     pub(crate) committed: Option<Index>,
     /// Whether to begin with the logs that are kept beyond the log (`kept_logs`).
     pub(crate) with_kept: bool,
+    /// Whether the walk ends where it first finds the end of the log, even if the node has written there since.
+    pub(crate) skips_later_writes: bool,
 }
 
 /// Walks the segments in `log_dir`.
@@ -331,6 +333,11 @@ impl Walk {
         self.segments.iter().map(|planned| &planned.item)
     }
 
+    /// The items that were found but not returned yet. Before the first one, that is the damage in the list of files.
+    pub fn findings(&self) -> &VecDeque<Item> {
+        &self.found
+    }
+
     /// The first index of the oldest segment that is still valid, even if it holds no entry.
     pub fn first_index(&self) -> Option<Index> {
         first_live(&self.segments)
@@ -346,6 +353,14 @@ impl Walk {
             self.segments.pop_front();
             self.expected = None;
         }
+        self
+    }
+
+    /// Ends where the walk first finds the end of the log. Checking that end takes a while, so otherwise a node that
+    /// writes steadily could keep the walk going until the segment is full.
+    #[must_use]
+    pub fn without_later_writes(mut self) -> Walk {
+        self.known.skips_later_writes = true;
         self
     }
 
@@ -484,7 +499,8 @@ impl Walk {
             return self.finish(|_| ());
         }
         if scanner.is_complete_now()? {
-            return Ok(());
+            let has_ended = kind == DamageKind::Missing && self.known.skips_later_writes;
+            return if has_ended { self.finish(|_| ()) } else { Ok(()) };
         }
         if let Some(marker) = marker {
             let because = format!("{explanation}; the marker at byte {} says that this was synced", marker.offset);
