@@ -7,7 +7,7 @@
 //! | read each log and database by itself | `evidence` |
 //! | refuse sources with different pasts | `histories`, `overlap` |
 //! | join the entries that count | `chain` |
-//! | find the moment, if the user wants an earlier one | `earlier` |
+//! | find the moment, if the user wants an earlier one | `earlier`, `revisions` |
 //! | continue each intact database with the entries after it, and compare the results | `plan`, `replay` |
 //! | without a usable database, read single pages | `salvage`, `pieces`, `last_writes` |
 //! | compare the result with every sound database | `disputes` |
@@ -30,6 +30,7 @@ mod pieces;
 mod plan;
 mod replay;
 mod report;
+mod revisions;
 mod salvage;
 mod sources;
 mod verdict;
@@ -42,6 +43,7 @@ pub use self::report::{
     DoubtfulKey, Keys, Listed, ListedEntry, MemberReport, Missing, PagesReport, Reason, ReasonKind, Report, Span,
     Unused, Verdict,
 };
+pub use self::revisions::revisions_of;
 pub use self::sources::Sources;
 use raftctl_kv::codec::Settings;
 use raftctl_kv::state_machine::StateMachine;
@@ -80,8 +82,8 @@ pub enum RescueError {
     NoState { damage: Vec<String> },
     #[error("{explanation}")]
     Histories { histories: Vec<History>, explanation: String, are_clusters: bool },
-    /// `revisions` are those that can be reached.
-    #[error("no intact database and log lead to that point in time")]
+    /// `revisions` are those that fit the entry that was asked for, or else all that can be reached.
+    #[error("the etcd files do not determine the state at that point")]
     NotReached { revisions: Option<Span> },
     #[error("the etcd log has no timestamps")]
     NoTimes,
@@ -136,6 +138,14 @@ pub fn rescue_at(
     }
     report.members = evidence.describe();
     let Some(mut outcome) = best else {
+        if let Until::Entry(index) = until
+            && let Some(span) = evidence
+                .intact()
+                .filter(|(_, one)| index < one.applied)
+                .find_map(|(_, one)| revisions::revisions_after(one, &chain, index))
+        {
+            return Err(RescueError::NotReached { revisions: Some(span) });
+        }
         if until != Until::End {
             return Err(earlier::not_reached(&mut evidence, &chain));
         }

@@ -92,6 +92,8 @@ pub(super) struct Summary {
     pub is_guarded: bool,
     /// Without the rows that only raise the revision.
     pub rows: Vec<RowSum>,
+    /// The keys that these rows delete, by their checksums.
+    pub deleted: BTreeMap<u64, Bytes>,
     pub users: Users,
 }
 
@@ -343,6 +345,11 @@ impl Stored {
             compacted_to: store.compacted_to,
             is_guarded: store.users.revision() > 1 || !store.alarms().is_empty(),
             rows: rows.iter().filter(|row| !row.key.is_empty()).map(RowSum::of).collect(),
+            deleted: rows
+                .iter()
+                .filter(|row| row.is_deletion)
+                .map(|row| (RowSum::of(row).key, row.key.clone()))
+                .collect(),
             users: store.users,
         });
         self.wrong = impossible;

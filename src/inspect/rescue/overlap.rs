@@ -11,13 +11,10 @@ use super::chain::{Chain, leading_to};
 use super::evidence::{Entry, Log, RowSum, Summary};
 
 /// Number of revisions with puts that are taken as proof. Fewer could match entries that had no effect.
-const CONFIRMING: usize = 3;
+pub(super) const CONFIRMING: usize = 3;
 
 /// Number of conditional writes of which at least one is expected to have had an effect.
 const CONDITIONAL_WRITES: usize = 8;
-
-/// Maximum number of revisions that are tried to find one that only a single entry can have made.
-const ANCHORS_MAX: usize = 100;
 
 /// How the newest revisions of a database match the entries up to its last one.
 #[derive(Debug, Default)]
@@ -101,54 +98,24 @@ impl Overlap {
 
 /// Whether an entry that matches a revision has made it. Programs repeat requests such as "create if absent", which then
 /// fail, but match revisions from before the log.
-fn is_no_repetition(entry: &Entry) -> bool {
+pub(super) fn is_no_repetition(entry: &Entry) -> bool {
     entry.is_unconditional || matches!(entry.request().action, Action::Write { txn, .. } if txn.expects_revision())
 }
 
 /// Whether even a write without conditions may have been refused.
-fn is_guarded(database: &Summary, entries: &[Arc<Entry>]) -> bool {
+pub(super) fn is_guarded(database: &Summary, entries: &[Arc<Entry>]) -> bool {
     database.is_guarded || entries.iter().any(|entry| entry.is_guard)
 }
 
-fn begin_at_first(entries: &[Arc<Entry>]) -> bool {
+pub(super) fn begin_at_first(entries: &[Arc<Entry>]) -> bool {
     entries.first().is_some_and(|entry| entry.index() == 1)
 }
 
-/// The revision that a database had after an earlier entry; none if the log allows several.
-pub(super) fn revision_after(database: &Summary, chain: &Chain, index: u64) -> Option<u64> {
-    let entries = leading_to(&chain.entries, database.applied);
-    let rows_of = |revision: u64| {
-        let from = |revision| database.rows.partition_point(|row| row.at.0 < revision);
-        &database.rows[from(revision)..from(revision + 1)]
-    };
-    // `Overlap` gives each revision to the last entry that can have made it, so this is the lowest possible answer.
-    let matched = Overlap::of(database, chain).matched;
-    let before = || matched.iter().copied().filter(|(own, _)| *own <= index);
-    let (_, lowest) = before().next()?;
-    let has_all_makers = chain.begins_empty && begin_at_first(entries);
-    let is_guarded = is_guarded(database, &chain.entries);
-    // An entry that may have failed proves nothing: the same request may have made the revision before the log began.
-    let is_certain =
-        |entry: &Entry| has_all_makers || (entry.is_unconditional && !entry.puts.is_empty() && !is_guarded);
-    let has_one_maker = |(_, revision): &(u64, u64)| {
-        let mut makers = entries.iter().filter(|entry| may_have_made(entry, rows_of(*revision)));
-        // Any entry with a deletion matches a revision without puts, also one from before the log.
-        let is_specific = has_all_makers || rows_of(*revision).iter().any(|row| row.value.is_some());
-        is_specific && makers.next().is_some_and(|entry| is_certain(entry)) && makers.next().is_none()
-    };
-    let (anchor, mut highest) = before().take(ANCHORS_MAX).find(has_one_maker)?;
-    for entry in entries.iter().filter(|entry| (anchor + 1..=index).contains(&entry.index())) {
-        let next = rows_of(highest + 1);
-        highest += u64::from(!next.is_empty() && may_have_made(entry, next));
-    }
-    (highest == lowest).then_some(lowest)
-}
-
-fn uncompacted(database: &Summary) -> &[RowSum] {
+pub(super) fn uncompacted(database: &Summary) -> &[RowSum] {
     &database.rows[database.rows.partition_point(|row| row.at.0 <= database.compacted_to)..]
 }
 
-fn may_have_made(entry: &Entry, rows: &[RowSum]) -> bool {
+pub(super) fn may_have_made(entry: &Entry, rows: &[RowSum]) -> bool {
     rows.iter().all(|row| match row.value {
         None => entry.may_delete,
         Some(_) => entry.puts.iter().any(|(key, value)| *key == row.key && (value.is_none() || *value == row.value)),

@@ -12,9 +12,10 @@ use super::super::committed::Completeness;
 use super::super::etcd_member::{Action, Database, Request, Store};
 use super::chain::Chain;
 use super::evidence::{Entry, Evidence, RowSum, Stored, Summary};
-use super::overlap::{Contents, Overlap, has_made_newest, has_skipped_write, revision_after, shows_every_entry};
+use super::overlap::{Contents, Overlap, has_made_newest, has_skipped_write, shows_every_entry};
 use super::passwords::may_both_be_right;
 use super::replay::Outcome;
+use super::revisions::revisions_after;
 use super::{ReasonKind, Report, Until};
 
 /// etcd raises short times of leases to a minimum that depends on the member's election timeout.
@@ -142,7 +143,9 @@ pub(super) fn continued(
         let read = evidence.members[stored.source].content_of(&stored.path);
         let database = read.map_err(|problem| stored.damage = Some(problem)).ok()?;
         let until = match until {
-            Until::Entry(index) if index < summary.applied => Until::Revision(revision_after(summary, chain, index)?),
+            Until::Entry(index) if index < summary.applied => {
+                Until::Revision(revisions_after(summary, chain, index).filter(|span| span.first == span.last)?.first)
+            }
             until => until,
         };
         match until {

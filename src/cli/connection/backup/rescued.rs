@@ -95,10 +95,12 @@ fn refused(error: &RescueError, target: Target) -> Failure {
                 "use {flag} etcd:{number} for the revision that etcdctl prints, or {flag} index:{number} for the entry that `log show` prints"
             ))
         }
-        RescueError::NotReached { revisions } => Failure::new(Code::NotInLog, error.to_string()).fix(match revisions {
-            Some(Span { first, last, .. }) => format!("use a revision from --at etcd:{first} to --at etcd:{last}"),
-            None => "omit --at and --before to get everything that can be rescued".to_owned(),
-        }),
+        RescueError::NotReached { revisions } => Failure::new(Code::NotInLog, error.to_string())
+            .cause("it is outside the history that they hold, or several revisions fit that entry")
+            .fix(match revisions {
+                Some(Span { first, last, .. }) => format!("use a revision from --at etcd:{first} to --at etcd:{last}"),
+                None => "omit --at and --before to get everything that can be rescued".to_owned(),
+            }),
         RescueError::TooLong { .. } => Failure::new(Code::TooLarge, "cannot read the etcd keys").because(error).fix((
             "keep the directories, and try to start etcd on copies of all of them: it replays the logs\n\
              or restore a copy of the newest intact database with `etcdutl snapshot restore --skip-hash-check`; \
