@@ -45,6 +45,7 @@ for _ in 1 2 3; do
     measure 'log export' export "$data"
     measure 'log show --key' show "$data" --key no-such-key
     measure 'log stat' stat "$data"
+    measure 'log stat --by key' stat "$data" --by key
     measure 'log show --index, last' show "$data" --index "$entries..$entries"
 done
 for label in "${labels[@]}"; do

@@ -5134,12 +5134,68 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__log__subcmd__stat)
-            opts="-o -q -v -h --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --by --sort --limit --separator --index --term --kind --key --prefix --session --since --until --size --text --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
+                --by)
+                    COMPREPLY=($(compgen -W "key prefix author" -- "${cur}"))
+                    return 0
+                    ;;
+                --sort)
+                    COMPREPLY=($(compgen -W "bytes writes" -- "${cur}"))
+                    return 0
+                    ;;
+                --limit)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --separator)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --index)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --term)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --kind)
+                    COMPREPLY=($(compgen -W "noop command config tick" -- "${cur}"))
+                    return 0
+                    ;;
+                --key)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --prefix)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --session)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --since)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --until)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --size)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --text)
+                    COMPREPLY=()
+                    return 0
+                    ;;
                 --cluster)
                     COMPREPLY=()
                     return 0
@@ -7257,12 +7313,20 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__snapshot__subcmd__show)
-            opts="-o -q -v -h --items --key-file --history --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --items --sum --prefix --separator --key-file --history --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
+                --prefix)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --separator)
+                    COMPREPLY=()
+                    return 0
+                    ;;
                 --key-file)
                     local oldifs
                     if [ -n "${IFS+x}" ]; then

@@ -9,13 +9,13 @@ use std::sync::Arc;
 
 use raftctl_kv::codec::entry::decode_config;
 use raftctl_kv::codec::{Kind, RecordHeader};
-use raftctl_raft::LogId;
+use raftctl_raft::{Index, LogId};
 use raftctl_storage::reader::{Damage, Item, WalkError};
 use raftctl_storage::{layout, snapshot_file};
 use serde::Serialize;
 
 use super::committed::{MemberLog, decide};
-use super::log::{Progress, Source, watch};
+use super::log::{Progress, Source};
 use super::tails::{CommitStatus, Tail};
 use super::unreadable::is_unreadable;
 use super::votes::Election;
@@ -172,6 +172,15 @@ impl Difference {
 
 /// Reads a whole log for `committed::decide`. Also returns the damage in it.
 pub(super) fn read_log(source: &Source, progress: &Progress<'_>) -> Result<(MemberLog, Vec<Damage>), WalkError> {
+    read_log_from(source, Index(0), progress)
+}
+
+/// `read_log` without the segments before `first`, and so without their configurations.
+pub(super) fn read_log_from(
+    source: &Source,
+    first: Index,
+    progress: &Progress<'_>,
+) -> Result<(MemberLog, Vec<Damage>), WalkError> {
     let mut log = MemberLog::new(source.name());
     // A running node writes on, so the marks are read before the entries that they cover.
     log.commit = source.commit_in_hard_state();
@@ -185,7 +194,7 @@ pub(super) fn read_log(source: &Source, progress: &Progress<'_>) -> Result<(Memb
         None => head.into_iter().map(|(_, head)| (head.config_index, head.config)).collect(),
     };
     let (is_redacted, mut damage) = (source.is_redacted(), Vec::new());
-    for item in watch(source.walk()?, progress) {
+    for item in source.watched_from(first, progress)? {
         match item {
             Item::Record { header, payload, .. } => {
                 if header.kind == Kind::Config

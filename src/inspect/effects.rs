@@ -40,7 +40,7 @@ pub enum Effect {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Unknown {
-    /// The files do not lead to the state before the write.
+    /// The files do not lead to the state before the write, or do not show what etcd did with it.
     StateMissing,
     /// That state, or one on the way to it, is larger than the limit.
     StateTooLarge,
@@ -202,6 +202,9 @@ impl Effects {
             let next_base = self.snapshots.iter().map(|file| file.last.index).filter(|last| *last >= index).min();
             self.unreachable = Some((reached.next().min(index)..=next_base.unwrap_or(Index(u64::MAX)), reason));
             return Err(reason);
+        }
+        if matches!(&self.replay, Some(replay) if !replay.is_certain(index)) {
+            return Err(Unknown::StateMissing);
         }
         Ok(self.unusual.get(&index).cloned().unwrap_or(Effect::Accepted))
     }

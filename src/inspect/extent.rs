@@ -12,6 +12,7 @@ use raftctl_storage::reader::{Item, WalkError};
 use super::filter::Filter;
 use super::log::Source;
 use super::log_end::LogEnd;
+use super::reader::{ALL, Event, Reader};
 
 /// Both ends of a log.
 #[derive(Clone, Debug)]
@@ -25,6 +26,9 @@ pub struct Extent {
     pub commit: Index,
     /// Whether its last file may have been truncated.
     pub may_be_truncated: bool,
+    /// The index up to which its entries are the committed ones. A snapshot may be about to replace the log (R86), and
+    /// a single segment may have replaced entries, so this can be less than `commit`.
+    pub(super) proved: Index,
     /// Term and time of its first entry.
     beginning: Option<(Term, u64)>,
     has_damaged_end: bool,
@@ -37,7 +41,9 @@ impl Extent {
     /// There is no log, or its directory cannot be read.
     pub fn of(source: &Source) -> Result<Extent, WalkError> {
         // A running node commits more while its log is read, so this comes first.
-        let mut commit = source.commit_beside();
+        let commit = source.commit_beside();
+        let is_part = source.whole_log().is_some() || source.is_export();
+        let mut proved = if is_part { Index(0) } else { source.commit_in_hard_state() };
         let mut walk = source.walk()?;
         let first = walk.first_index().unwrap_or(Index(1));
         let newest = walk.segments().last().map_or(Index(0), |segment| segment.header.first);
@@ -45,7 +51,8 @@ impl Extent {
         let mut last = LogId::ZERO;
         let mut end = LogEnd::default();
         let mut has_damaged_end = false;
-        for item in source.walk()?.starting_at(newest) {
+        for event in Reader::open(source, newest..=*ALL.end())?.chasing() {
+            let Event::Item(item) = event else { continue };
             end.note(&item);
             match item {
                 Item::Segment(segment) => {
@@ -55,7 +62,7 @@ impl Extent {
                     };
                 }
                 Item::Record { header, .. } => last = header.id,
-                Item::Marker { marker, .. } => commit = commit.max(marker.commit_hint),
+                Item::Marker { marker, .. } => proved = proved.max(marker.commit_hint),
                 Item::Damage(_) => has_damaged_end = true,
                 Item::TornTail { .. } | Item::Dead { .. } => {}
             }
@@ -65,7 +72,8 @@ impl Extent {
             source: source.clone(),
             first,
             last,
-            commit,
+            commit: commit.max(proved),
+            proved,
             may_be_truncated: !is_running && !has_damaged_end && end.may_be_missing(source),
             beginning: oldest.map(|header| (header.id.term, header.wall_ms)),
             has_damaged_end: has_damaged_end && !is_running,

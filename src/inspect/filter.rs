@@ -1,5 +1,7 @@
 //! Selects entries by conditions.
 
+use std::ops::RangeInclusive;
+
 use raftctl_kv::codec::entry::{LoggedWrite, decode_command};
 use raftctl_kv::codec::{Entry, Kind, RecordHeader, decode_entry};
 use raftctl_kv::state_machine::{
@@ -12,7 +14,7 @@ use super::etcd_member::KIND_UNTRANSLATED;
 use super::requests::{describe as describe_request, mentions_keys};
 
 /// Conditions that an entry must all fulfil. Ranges include both ends.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Filter {
     pub index: Option<(u64, u64)>,
     pub term: Option<(u64, u64)>,
@@ -44,6 +46,16 @@ impl Filter {
             && self.wants_key(header, payload)
             && self.wants_session(header, payload)
             && self.wants_text(header, payload)
+    }
+
+    /// Whether it has no condition.
+    pub fn is_empty(&self) -> bool {
+        *self == Filter::default()
+    }
+
+    /// The indexes that can match.
+    pub fn indexes(&self) -> RangeInclusive<Index> {
+        self.first()..=Index(self.index.map_or(u64::MAX, |(_, last)| last))
     }
 
     /// The lowest index that can match.

@@ -12,15 +12,20 @@ use raftctl_storage::snapshot_file::SNAPSHOT_MAGIC;
 pub(super) const SNIFF_BYTES: usize = 4096;
 
 /// The first bytes of compressed files, with the programs that write them.
-const COMPRESSORS: [(&[u8], &str); 4] =
-    [(b"\x1f\x8b", "gzip"), (b"\x28\xb5\x2f\xfd", "zstd"), (b"\xfd7zXZ\0", "xz"), (b"BZh", "bzip2")];
+const COMPRESSORS: [(&[u8], &str); 5] = [
+    (b"\x1f\x8b", "gzip"),
+    (b"\x28\xb5\x2f\xfd", "zstd"),
+    (b"\xfd7zXZ\0", "xz"),
+    (b"BZh", "bzip2"),
+    (b"PK\x03\x04", "zip"),
+];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Format {
     Empty,
     Compressed {
-        /// The program that unpacks the file with `-dc`.
+        /// The program that writes such files. All but `zip` unpack them with `-dc`.
         program: &'static str,
     },
     Segment,

@@ -13,7 +13,8 @@
 //! writes a log as text and reads it back, and `redact` removes the values from a log. `identify` describes any file or
 //! directory, and `bundle` reads a support bundle. `survivor` reads what is left of a cluster, and `recovery_plan`
 //! plans how to continue from it. `outline` compares logs that are on different machines.
-//! `extent` says which entries a log lacks.
+//! `extent` says which entries a log lacks. `reader` delivers each entry of a changing log or names the gap, and
+//! `certainty` tells whether an entry is committed. `usage` counts writes by the keys that `written_keys` finds.
 //! `format` recognises a file by its first bytes, `last_entries` keeps the end of a log, and `log_end` says whether
 //! that may be missing. `snapshot` and `etcd_backup` describe files of these kinds. `node_logs` reads what nodes have
 //! logged, and `text` turns bytes into text that can be printed in one line.
@@ -27,6 +28,7 @@
 pub mod bisect;
 pub mod bundle;
 pub mod calls;
+pub mod certainty;
 pub mod committed;
 pub mod configs;
 pub mod coverage;
@@ -53,6 +55,7 @@ pub mod moment;
 pub mod node_logs;
 pub mod outline;
 pub mod picture;
+pub mod reader;
 pub mod recent;
 pub mod recovery_plan;
 pub mod redact;
@@ -69,5 +72,7 @@ pub mod survivor;
 pub mod tails;
 pub mod text;
 pub mod unreadable;
+pub mod usage;
 pub mod verify;
 pub mod votes;
+mod written_keys;

@@ -8,9 +8,11 @@ use std::borrow::Cow;
 use raftctl_kv::codec::text::json::in_one_line;
 use serde::Serialize;
 
+use super::certainty::Certainty;
 use super::entry::{EntryView, author_of, kind_word, time_text};
 use super::export::{self, ExportedEntry};
 use super::log::StoredEntry;
+use super::written_keys::with_keys;
 
 pub const ENTRY_SCHEMA: &str = "raftctl.entry/v1";
 
@@ -30,7 +32,7 @@ pub struct Tagged<T> {
 
 /// An entry with its outcome, which is null if it is unknown or the entry is no write.
 #[derive(Serialize)]
-pub struct WithOutcome<T> {
+pub struct WithOutcome<'a, T> {
     #[serde(flatten)]
     pub entry: T,
     /// The identity that made the write; null if the log does not say.
@@ -39,11 +41,54 @@ pub struct WithOutcome<T> {
     pub outcome: Option<&'static str>,
     /// The outcome in words; null for an accepted write.
     pub outcome_says: Option<Cow<'static, str>>,
+    /// The outcome holds only if this is true.
+    pub committed: Certainty,
+    /// The revision that an entry of etcd has made, if that is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub etcd_revision: Option<u64>,
+    pub keys: KeysOf<'a>,
+}
+
+/// The keys that an entry may change, as a list; null if the entry is not understood.
+pub struct KeysOf<'a>(pub &'a StoredEntry);
+
+impl Serialize for KeysOf<'_> {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        with_keys(&self.0.header, &self.0.payload, |keys| keys.serialize(serializer))
+    }
+}
+
+impl KeysOf<'_> {
+    /// The list as JSON for a cell; empty if it has no keys.
+    pub fn text(&self) -> String {
+        let text = serde_json::to_string(self).expect("keys are plain data");
+        if text == "[]" { String::new() } else { in_one_line(text).into_owned() }
+    }
+}
+
+/// Appends these fields of a struct to a JSON object, each after a comma.
+macro_rules! append_fields {
+    ($line:ident, $from:ident: $($field:ident)+) => {$(
+        $line.extend_from_slice(concat!(",\"", stringify!($field), "\":").as_bytes());
+        serde_json::to_writer(&mut $line, &$from.$field).expect("entries are plain data");
+    )+};
 }
 
 /// An entry as JSON, with the end of the line.
-pub fn json(entry: &WithOutcome<&EntryView>) -> Vec<u8> {
-    json_line(ENTRY_SCHEMA, entry)
+pub fn json(entry: &WithOutcome<'_, &EntryView>) -> Vec<u8> {
+    let view = entry.entry;
+    let (Some(command), None) = (&view.command, entry.etcd_revision) else { return json_line(ENTRY_SCHEMA, entry) };
+    // Most entries are single commands. Field names are a third of their line, and serde would check each for escapes.
+    let mut line = Vec::with_capacity(USUAL_LINE_BYTES);
+    ["{\"schema\":\"", ENTRY_SCHEMA, "\""].iter().for_each(|part| line.extend_from_slice(part.as_bytes()));
+    append_fields!(line, view: node index term time kind says);
+    [",\"command\":{\"op\":\"", command.op, "\""].iter().for_each(|part| line.extend_from_slice(part.as_bytes()));
+    append_fields!(line, command: key value by expect_value expect_revision expect_absent ttl_ms base64);
+    line.push(b'}');
+    append_fields!(line, view: transaction session serial config payload_bytes file offset);
+    append_fields!(line, entry: author outcome outcome_says committed keys);
+    line.push(b'}');
+    ended(line)
 }
 
 /// An entry of an export, with the end of the line.
@@ -54,6 +99,10 @@ pub fn exported(entry: &StoredEntry) -> Vec<u8> {
 fn json_line(schema: &'static str, value: &impl Serialize) -> Vec<u8> {
     let mut line = Vec::with_capacity(USUAL_LINE_BYTES);
     serde_json::to_writer(&mut line, &Tagged { schema, value }).expect("entries are plain data");
+    ended(line)
+}
+
+fn ended(mut line: Vec<u8>) -> Vec<u8> {
     line.push(b'\n');
     if line.is_ascii() {
         return line;

@@ -15,12 +15,13 @@ use raftctl_storage::before_repair::BeforeRepair;
 use raftctl_storage::disk::{Disk, DiskFile, RealDisk};
 use raftctl_storage::hard_state::{self, Inspection, Slot};
 use raftctl_storage::layout;
-use raftctl_storage::reader::{self, Damage, Item, Walk, WalkError};
+use raftctl_storage::reader::{self, Damage, DamageKind, Item, Walk, WalkError};
 
 use super::entry::{self, EntryView, Form, Place, Style, keys_of};
 use super::etcd_member::EtcdMember;
 use super::export;
-use super::unreadable::{drop_consequences, refuse_forbidden};
+use super::reader::{ALL, Event, Reader};
+use super::unreadable::{drop_consequences, is_unreadable, refuse_forbidden};
 
 /// Number of further walks that must find damage in the log of a running node before it counts.
 const CONFIRMING_WALKS: usize = 3;
@@ -42,7 +43,7 @@ pub struct Source {
     disk: Arc<dyn Disk>,
     /// The member of etcd whose files are at the path, once that was looked up.
     etcd: OnceLock<Option<Arc<EtcdMember>>>,
-    /// What replays have noticed about its snapshots. Clones share it.
+    /// What readers have noticed and continued after. Clones share it.
     warnings: Arc<Mutex<BTreeSet<String>>>,
 }
 
@@ -58,7 +59,7 @@ pub struct StoredEntry {
 
 /// The entries of a log in order, and the damage between them.
 #[derive(Debug)]
-pub struct Entries(Walk);
+pub struct Entries(Reader, Arc<Path>);
 
 /// A snapshot file as its name describes it; its content is unchecked.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -107,7 +108,7 @@ impl Source {
         self.etcd.get_or_init(|| EtcdMember::find(&self.disk, &self.path).map(Arc::new)).as_ref()
     }
 
-    /// Sentences about the snapshots that replays have skipped since the last call.
+    /// Sentences about what readers have skipped or doubted since the last call, such as a damaged snapshot.
     pub fn take_warnings(&self) -> Vec<String> {
         std::mem::take(&mut *self.warnings.lock().expect("no holder of the lock panics")).into_iter().collect()
     }
@@ -145,9 +146,32 @@ impl Source {
         }
     }
 
-    /// `walk`, reporting the bytes read to `progress`.
+    /// The items of a `Reader`, reporting the bytes read to `progress`. What the node removes or replaces meanwhile
+    /// becomes a warning: see `take_warnings`.
     pub fn watched<'a>(&self, progress: &'a Progress<'a>) -> Result<impl Iterator<Item = Item> + use<'a>, WalkError> {
-        Ok(watch(self.walk()?, progress))
+        self.watched_from(Index(0), progress)
+    }
+
+    pub(super) fn watched_from<'a>(
+        &self,
+        first: Index,
+        progress: &'a Progress<'a>,
+    ) -> Result<impl Iterator<Item = Item> + use<'a>, WalkError> {
+        let source = self.clone();
+        let items = Reader::open(self, first..=*ALL.end())?.filter_map(move |event| {
+            let change = match event {
+                Event::Item(item) => return Some(item),
+                Event::Gap(gap) if gap.is_removed || source.is_of_etcd() => gap.to_string(),
+                Event::Truncated { first, last, .. } => {
+                    format!("entries {first}..{last} were replaced, and read again")
+                }
+                // Damage is an item, and an installed snapshot matters only if it leaves a gap.
+                Event::Gap(_) | Event::Installed(_) => return None,
+            };
+            source.warn(format!("{}: {change}", source.name()));
+            None
+        });
+        Ok(items.inspect(meter(progress)))
     }
 
     /// The entries that were not replaced, in order, and the damage between them.
@@ -155,7 +179,7 @@ impl Source {
     /// # Errors
     /// There is no log, or its directory cannot be read.
     pub fn entries(&self) -> Result<Entries, WalkError> {
-        self.walk().map(Entries)
+        Ok(Entries(Reader::open(self, ALL)?, self.path.as_path().into()))
     }
 
     /// Length of all its segments, and so the most that a whole walk reads.
@@ -184,6 +208,25 @@ impl Source {
             names.iter().any(|name| layout::parse_segment_name(name).is_some())
         };
         places.find(|place| has(layout::log_dir(place)) && (has(layout::hard_state_file(place)) || has_segments(place)))
+    }
+
+    /// The log of the data directory, if this is only a part of it, such as a segment.
+    pub(super) fn whole_log(&self) -> Option<Source> {
+        let data =
+            self.data_dir().filter(|data| !data.starts_with(&self.path) && layout::log_dir(data) != self.path)?;
+        let path = if data.as_os_str().is_empty() { ".".into() } else { data };
+        (!self.is_of_etcd() && !self.is_export()).then(|| Source { path, ..self.clone() })
+    }
+
+    /// Opens a segment that a reader has found, even if the node has moved it to `kept` since.
+    ///
+    /// # Errors
+    /// The node has removed it, or it cannot be read.
+    pub fn open_segment(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
+        self.disk.open(path).or_else(|error| match (error.kind(), self.data_dir(), path.file_name()) {
+            (io::ErrorKind::NotFound, Some(data), Some(name)) => self.disk.open(&layout::kept_dir(&data).join(name)),
+            _ => Err(error),
+        })
     }
 
     /// The name of the cluster in the settings of the node; none if they are not beside the log.
@@ -390,8 +433,14 @@ impl Source {
             if found.is_empty() || !self.is_running() {
                 break;
             }
-            let again: Vec<Damage> = self.walk()?.filter_map(damage_of).collect();
-            found.retain(|one| again.iter().any(|other| (&other.file, other.offset) == (&one.file, one.offset)));
+            let again: Vec<Damage> = self.entries()?.filter_map(Result::err).collect();
+            found.retain(|one| {
+                // The segment may be in `kept` by now.
+                let is_same =
+                    |other: &Damage| (other.file.file_name(), other.offset) == (one.file.file_name(), one.offset);
+                // The caller lacks the entries of a failed read, even if the next read succeeds.
+                again.iter().any(is_same) || is_unreadable(one) && self.disk.exists(&one.file).unwrap_or(true)
+            });
         }
         drop_consequences(&mut found);
         Ok(found)
@@ -400,9 +449,14 @@ impl Source {
 
 /// Reports to `progress` how far the walk has come in its files. The reports add up to at most their length.
 pub fn watch<'a>(walk: Walk, progress: &'a Progress<'a>) -> impl Iterator<Item = Item> + use<'a> {
+    walk.inspect(meter(progress))
+}
+
+/// `watch` as a function to call with each item.
+pub fn meter<'a>(progress: &'a Progress<'a>) -> impl FnMut(&Item) + use<'a> {
     let mut file_bytes = 0;
     let mut position = 0;
-    walk.inspect(move |item| match item {
+    move |item| match item {
         Item::Segment(segment) => {
             progress(file_bytes - position);
             (file_bytes, position) = (segment.length_bytes, 0);
@@ -413,7 +467,7 @@ pub fn watch<'a>(walk: Walk, progress: &'a Progress<'a>) -> impl Iterator<Item =
             position = end;
         }
         _ => {}
-    })
+    }
 }
 
 /// Two sources are equal if node and path are; the disk does not count.
@@ -427,9 +481,17 @@ impl Iterator for Entries {
     type Item = Result<StoredEntry, Damage>;
 
     fn next(&mut self) -> Option<Result<StoredEntry, Damage>> {
-        self.0.find_map(|item| match item {
-            Item::Record { file, offset, header, payload } => Some(Ok(StoredEntry { file, offset, header, payload })),
-            Item::Damage(damage) => Some(Err(damage)),
+        self.0.find_map(|event| match event {
+            Event::Item(Item::Record { file, offset, header, payload }) => {
+                Some(Ok(StoredEntry { file, offset, header, payload }))
+            }
+            Event::Item(Item::Damage(damage)) => Some(Err(damage)),
+            Event::Gap(gap) if gap.is_removed => Some(Err(Damage {
+                file: self.1.clone(),
+                offset: 0,
+                kind: DamageKind::Unreadable,
+                explanation: gap.to_string(),
+            })),
             _ => None,
         })
     }
@@ -480,13 +542,6 @@ pub fn read_entry(file: &dyn DiskFile, path: &Arc<Path>, offset: u64, near: Inde
     let header = RecordHeader::read(&record, near).map_err(io::Error::other)?;
     let payload = Bytes::from(record).slice(RECORD_HEADER_BYTES..);
     Ok(StoredEntry { file: path.clone(), offset, header, payload })
-}
-
-fn damage_of(item: Item) -> Option<Damage> {
-    match item {
-        Item::Damage(damage) => Some(damage),
-        _ => None,
-    }
 }
 
 #[cfg(test)]

@@ -286,6 +286,12 @@ impl<'a> Replay<'a> {
             Builds::State => apply_entry(&mut self.machine, entry.header.id, entry.header.kind, &entry.payload),
         };
         let applied = applied.map_err(|source| ReplayError::NotUnderstood { id: entry.header.id, source })?;
+        if matches!(self.etcd.uncertain[..], [first] if first == entry.header.id.index) {
+            self.source.warn(format!(
+                "the files do not show whether etcd carried out entry {}, so later results may be wrong",
+                entry.header.id.index
+            ));
+        }
         self.at = entry.header.id;
         self.check = entry.header.check;
         Ok(Some(Step { entry, applied }))
@@ -341,6 +347,11 @@ impl<'a> Replay<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Whether the outcome of an applied entry follows from the files. In etcd, it can depend on the release.
+    pub fn is_certain(&self, index: Index) -> bool {
+        self.etcd.uncertain.is_empty() || self.etcd.uncertain.binary_search(&index).is_err()
     }
 
     pub fn machine(&self) -> &StateMachine {

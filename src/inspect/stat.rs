@@ -10,7 +10,7 @@ use raftctl_storage::reader::{Damage, Item, WalkError};
 use serde::Serialize;
 
 use super::entry::time_text;
-use super::log::{Progress, Source, watch};
+use super::log::{Progress, Source};
 use super::unreadable::is_unreadable;
 
 /// Maximum number of terms with counts of their own; entries of later terms count only in the totals.
@@ -100,7 +100,7 @@ pub struct RateBucket {
 /// There is no log, or it cannot be read.
 pub fn stat(source: &Source, progress: &Progress<'_>) -> Result<(LogStat, Vec<Damage>), WalkError> {
     let mut counter = Counter::new(source);
-    for item in watch(source.walk()?, progress) {
+    for item in source.watched(progress)? {
         counter.count(&item);
     }
     counter.finish(source)

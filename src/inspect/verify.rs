@@ -18,7 +18,7 @@ use raftctl_storage::snapshot_file::{self, SnapshotError};
 use serde::Serialize;
 
 use super::etcd_member::note_in;
-use super::log::{Progress, SnapshotName, Source, watch};
+use super::log::{Progress, SnapshotName, Source};
 use super::log_end::{LogEnd, MAY_BE_MISSING};
 use super::unreadable::in_snapshot;
 
@@ -89,7 +89,7 @@ pub fn verify(source: &Source, progress: &Progress<'_>) -> Result<(Verification,
     };
     let mut damage = Vec::new();
     let mut end = LogEnd::default();
-    for item in watch(source.walk()?, progress) {
+    for item in source.watched(progress)? {
         end.note(&item);
         match item {
             Item::Segment(_) => found.segments += 1,

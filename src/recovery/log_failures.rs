@@ -103,6 +103,9 @@ pub fn unusable_file(path: &Path, format: Format) -> Option<Failure> {
     let failure = |what: &str| Failure::new(Code::UnknownFormat, format!("{} is {what}", path.display()));
     match format {
         Format::Empty => Some(failure("empty").fix("copy it again from its source")),
+        Format::Compressed { program: "zip" } => Some(
+            failure("a ZIP archive").fix(format!("unpack it, and specify the result: unzip {}", path_argument(path))),
+        ),
         Format::Compressed { program } => Some(failure(&format!("compressed with {program}")).fix((
             format!("unpack it, or use a pipe: {program} -dc {} | ", path_argument(path)),
             raftctl("inspect").with("/dev/stdin"),

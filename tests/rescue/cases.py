@@ -924,6 +924,83 @@ def a_result_without_the_users_says_that_it_is_open(etcd, folder):
     assert rescue(folder, "m0")[0]["is_auth_disabled"]
 
 
+def listed(folder, *words):
+    return [json.loads(line) for line in raftctl(folder, "log", *words, "-o", "json").stdout.splitlines()]
+
+
+def undo_deletion(etcd, folder, token=None):
+    revision = etcd.do("kv/deleterange", {"key": coded("prod/0")}, token)["header"]["revision"]
+    etcd.do("kv/deleterange", {"key": coded("nothing")}, token)
+    etcd.stop()
+    entry = listed(folder, "show", "m0", "--key", "prod/0")[-1]
+    assert (entry["etcd_revision"], entry["keys"]) == (int(revision), [{"op": "delete", "key": "prod/0"}]), entry
+    report, content = rescue(folder, "m0", "--before", f"index:{entry['index']}")
+    assert content and content.count("prod") == 2, report
+
+
+@case
+def a_deletion_is_undone_without_the_first_log_and_with_users(etcd, folder):
+    root, _ = enable_authentication(restored(etcd))
+    for at in range(2):
+        etcd.do("kv/put", {"key": coded(f"prod/{at}")}, root)
+    undo_deletion(etcd, folder, root)
+
+
+@case
+def a_deletion_is_undone_without_the_first_log_and_with_only_conditional_puts(etcd, folder):
+    restored(etcd)
+    for at in range(2):
+        put_if_absent(etcd, f"prod/{at}", "v")
+    undo_deletion(etcd, folder)
+
+
+@case
+def a_transaction_that_only_some_releases_refuse_is_not_listed_as_done(etcd, folder):
+    root, user = enable_authentication(etcd.start())
+    nested = {"success": [{"request_txn": {"success": [{"request_put": {"key": coded("secret")}}]}}]}
+    is_done = "header" in etcd.ask("kv/txn", nested, user)
+    etcd.do("kv/put", {"key": coded("secret"), "value": coded("later")}, root)
+    etcd.stop()
+    outcomes = [entry["outcome"] for entry in listed(folder, "show", "m0", "--key", "secret")]
+    assert outcomes == [None if is_done else "refused", "accepted"], outcomes
+    assert listed(folder, "show", "m0/member/wal", "--key", "secret")[0]["outcome"] is None
+
+
+@case
+def the_database_shows_that_a_later_release_has_refused_a_transaction(etcd, folder):
+    root, user = enable_authentication(etcd.start())
+    etcd.ask("kv/txn", {"success": [{"request_put": {"key": coded("secret")}}]}, user)
+    etcd.do("kv/put", {"key": coded("later")}, root)
+    etcd.stop()
+
+    # Every release refuses the plain transaction, but only later ones refuse it when it is nested.
+    def nest(request):
+        if 6 in request and 100 in request:
+            request[6] = [message({2: [message({4: request[6]})]})]
+
+    rewrite_requests(etcd.directory(), nest)
+    entry = listed(folder, "show", "m0", "--key", "secret")[0]
+    assert entry["says"].count("txn") == 2 and entry["outcome"] == "refused", entry
+
+
+@case
+def the_counts_of_a_log_are_those_of_its_writers(etcd, folder):
+    etcd.start().fill("/pods", 30, "12345")
+    etcd.fill("/pods", 1, "12345")
+    put_if_absent(etcd, "/locks/a", "1")
+    root, _ = enable_authentication(etcd)
+    etcd.do("kv/deleterange", {"key": coded("/locks/a")}, root)
+    etcd.stop()
+    for options, expected in [
+        ("prefix", [("/pods/", 31, 31 * 14), ("/locks/", 2, 17)]),
+        ("key --limit 2", [("/pods/000", 2, 28), ("/locks/a", 2, 17)]),
+        ("author --prefix /", [("root", 1, 8)]),
+    ]:
+        log = json.loads(raftctl(folder, "log", "stat", "m0", "--by", *options.split(), "-o", "json").stdout)["logs"][0]
+        assert [(row["name"], row["writes"], row["size_bytes"]) for row in log["rows"]] == expected, log
+        assert log["uncertain_writes"] == 0, log
+
+
 for run in [run for run in CASES if run.__name__ in sys.argv[1:] or len(sys.argv) == 1] or sys.exit("no such case"):
     with tempfile.TemporaryDirectory(prefix="rescue-") as folder, Cluster(folder) as etcd:
         run(etcd, folder)

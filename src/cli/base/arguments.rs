@@ -429,6 +429,22 @@ pub fn span_end(text: &str) -> Result<SpanEnd, String> {
     Ok(SpanEnd { time, local: local.map(|local| (local, zone.to_offset(local))) })
 }
 
+/// `span_end` for `--until`, where a date includes its whole day.
+pub fn span_until(text: &str) -> Result<SpanEnd, String> {
+    match text.trim().parse::<jiff::civil::Date>() {
+        Ok(date) if !text.trim().contains(['T', 't', ' ']) => span_end(&format!("{date} 23:59:59.999")),
+        _ => span_end(text),
+    }
+}
+
+/// The character that ends a level of keys.
+pub fn separator(text: &str) -> Result<u8, String> {
+    match text.as_bytes() {
+        [byte] => Ok(*byte),
+        _ => Err("must be one ASCII character, such as / or :".to_owned()),
+    }
+}
+
 /// `instant` for a moment in the past. A time with two readings is refused, and so is one that is still to come.
 pub fn past_instant(text: &str) -> Result<jiff::Timestamp, String> {
     past_instant_from(text, jiff::Timestamp::now(), &TimeZone::system())

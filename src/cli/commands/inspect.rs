@@ -10,6 +10,7 @@ use raftctl_inspect::format::{Format, format_of};
 use raftctl_inspect::identify::{Finding, IdentifyError, identify_with_progress};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::rescue::Sources;
+use raftctl_inspect::stopped_nodes::logs_at;
 use raftctl_recovery::log_failures::{AFTER_DAMAGE, archive_failure, unusable_file};
 use raftctl_storage::disk::RealDisk;
 
@@ -36,6 +37,9 @@ const AFTER_DAMAGED_IDENTITY: &str = "copy it again from its source; if it is a 
 
 const AFTER_UNKNOWN_FORMAT: &str = "specify a node, a segment, a snapshot, an export or a bundle; if it is a copy of \
                                     one, its start is damaged, so copy it again from its source";
+
+/// Words that users type as if `inspect` had subcommands.
+const LOG_WORDS: [&str; 4] = ["log", "logs", "wal", "entries"];
 
 /// Endings of the files of data that `submit -f` imports.
 const IMPORT_ENDINGS: [&str; 4] = [".csv", ".json", ".jsonl", ".env"];
@@ -175,12 +179,20 @@ fn identify_all(path: &Path, progress: &dyn Fn(u64)) -> Result<Vec<Finding>, Ide
         let others = unused.into_iter().map(|one| Ok(Finding::new(Path::new(&one.path), "other", one.reason)));
         return members.iter().map(|member| identify_one(&member.path, progress)).chain(others).collect();
     }
-    let mut entries = children(path);
+    // A copy of a cluster may have only its nodes.
+    let nodes = path.join("nodes");
+    let mut entries = children(if nodes.is_dir() && !logs_at(&nodes).is_empty() { &nodes } else { path });
     if !entries.iter().any(|entry| holds_data(entry)) {
         return Err(error);
     }
     let omitted = Finding::omit_excess(path, &mut entries);
-    Ok(entries.iter().map(|entry| identify_entry(entry, progress)).chain(omitted).collect())
+    // Among backups, an unknown file may be a damaged one. Beside nodes, it is just another file.
+    let has_nodes = entries.iter().any(|entry| is_node(entry));
+    let identify = |entry: &PathBuf| match identify_entry(entry, progress) {
+        found if has_nodes && found.kind == "foreign" => Finding::new(entry, "other", found.about),
+        found => found,
+    };
+    Ok(entries.iter().map(identify).chain(omitted).collect())
 }
 
 /// An entry of a directory of backups. What cannot be identified is a finding too, so that the rest is shown.
@@ -206,14 +218,18 @@ fn identify_one(path: &Path, progress: &dyn Fn(u64)) -> Result<Finding, Identify
     }
 }
 
-/// Whether a path is a segment, a snapshot or the folder of an archive.
+/// Whether a path is a segment, a snapshot, the folder of an archive, or a directory with the log of a node.
 fn holds_data(path: &Path) -> bool {
     // Opening a pipe or a device could block.
     if path.is_file() {
         matches!(format_of(&RealDisk, path), Some(Format::Segment | Format::Snapshot))
     } else {
-        path.is_dir() && matches!(archive::identify(path), Ok(Some(_)))
+        path.is_dir() && (is_node(path) || matches!(archive::identify(path), Ok(Some(_))))
     }
+}
+
+fn is_node(path: &Path) -> bool {
+    Source::at(path).data_dir().is_some_and(|data| data.starts_with(path))
 }
 
 fn children(directory: &Path) -> Vec<PathBuf> {
@@ -249,6 +265,11 @@ fn refusal(error: &IdentifyError) -> Failure {
         IdentifyError::Read { path, source } if source.kind() != std::io::ErrorKind::NotFound => {
             cannot_read(path, source)
         }
+        IdentifyError::Read { path, .. } if LOG_WORDS.iter().any(|word| path == Path::new(word)) => {
+            Failure::new(Code::Unreadable, format!("there is no file, node or cluster named {}", path.display()))
+                .fix(("to list the entries of the Raft log: ", raftctl("log show")))
+                .or_try(("to check the logs of all nodes: ", raftctl("inspect")))
+        }
         IdentifyError::Read { path, .. } => Failure::new(
             Code::Unreadable,
             format!("cannot inspect {}", path.display()),
@@ -261,6 +282,9 @@ fn refusal(error: &IdentifyError) -> Failure {
             let may_be_import = IMPORT_ENDINGS.iter().any(|ending| path.to_string_lossy().ends_with(ending));
             match unusable {
                 Some(unusable) => unusable,
+                None if path.is_dir() => {
+                    failure.fix("specify the directory of a node or a cluster, or the one above it")
+                }
                 None if may_be_import => failure.fix(file::check_import(path)),
                 None => failure.fix(AFTER_UNKNOWN_FORMAT),
             }

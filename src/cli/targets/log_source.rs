@@ -14,6 +14,7 @@ use raftctl_inspect::bundle::{self, Bundle};
 use raftctl_inspect::format::has_name_of_process_log;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::rescue::Sources;
+use raftctl_inspect::stopped_nodes::logs_at;
 use raftctl_inspect::unreadable::is_unreadable;
 use raftctl_recovery::log_failures::{archive_failure, damaged, logs_in_bundle};
 use raftctl_storage::reader::Damage;
@@ -22,7 +23,7 @@ use crate::Context;
 use crate::targets::selection;
 
 /// The logs that NODE|PATH arguments name: one with `/` or `.` is a path, others are nodes of the selected local
-/// cluster. A bundle stands for all nodes in it, and no argument for all nodes of that cluster.
+/// cluster. A bundle or a directory stands for all nodes in it, and no argument for all nodes of that cluster.
 pub fn sources(context: &Context, arguments: &[OsString]) -> Result<Vec<Source>, Failure> {
     if arguments.is_empty() {
         let (cluster, _) = selection::local_cluster(context)?;
@@ -35,7 +36,8 @@ pub fn sources(context: &Context, arguments: &[OsString]) -> Result<Vec<Source>,
     }
     let named = arguments.iter().map(|argument| match bundle_in(argument)? {
         Some(bundle) => logs_in_bundle(&bundle),
-        None => node_or_directory(context, argument).map(members_below),
+        None => node_or_directory(context, argument)
+            .map(|source| nodes_below(&source).unwrap_or_else(|| members_below(source))),
     });
     let sources = named.collect::<Result<Vec<_>, Failure>>()?.concat();
     warn_of_redaction(context, &sources);
@@ -73,9 +75,31 @@ pub fn source(context: &Context, argument: &OsString) -> Result<Source, Failure>
     Ok(source)
 }
 
-/// Whether the argument is a bundle, and names no node in it.
-pub fn is_whole_bundle(argument: &OsString) -> Result<bool, Failure> {
-    Ok(bundle_in(argument)?.is_some_and(|bundle| bundle.named().is_none()))
+/// Whether the argument is a bundle or a directory of nodes, and names no node in it.
+pub fn is_whole_cluster(context: &Context, argument: &OsString) -> Result<bool, Failure> {
+    let is_directory = || is_path(argument) || node_named(context, &argument.to_string_lossy()).is_err();
+    Ok(match bundle_in(argument)? {
+        Some(bundle) => bundle.named().is_none(),
+        None => nodes_below(&Source::at(argument)).is_some() && is_directory(),
+    })
+}
+
+/// The logs of all nodes, if the source is a path in the `nodes` of a cluster's directory.
+pub fn logs_around(source: &Source) -> Vec<Source> {
+    let data = source.data_dir().filter(|_| source.node.is_none() && !source.is_bundled());
+    let nodes = data.as_deref().and_then(|data| data.parent()?.parent()).filter(|above| above.ends_with("nodes"));
+    nodes.map(logs_at).unwrap_or_default()
+}
+
+/// The nodes in a directory that is no log itself, such as a copy of a cluster.
+fn nodes_below(source: &Source) -> Option<Vec<Source>> {
+    let is_folder = source.node.is_none() && source.path.is_dir() && !source.is_of_etcd() && source.walk().is_err();
+    is_folder.then(|| logs_at(&source.path)).filter(|logs| logs.iter().any(|log| log != source))
+}
+
+/// Prints what the readers of a log have skipped or doubted.
+pub fn print_warnings(context: &Context, source: &Source) {
+    source.take_warnings().iter().for_each(|warning| context.printer.alert(warning));
 }
 
 /// The other logs of the same local cluster or bundle. A path stands alone.
@@ -123,7 +147,8 @@ pub fn names_files(argument: &OsString) -> bool {
 }
 
 fn has_members(argument: &OsString) -> bool {
-    Path::new(argument).is_dir() && !Sources::find(&[argument.into()]).members.is_empty()
+    nodes_below(&Source::at(argument)).is_some()
+        || Path::new(argument).is_dir() && !Sources::find(&[argument.into()]).members.is_empty()
 }
 
 fn is_path(argument: &OsString) -> bool {

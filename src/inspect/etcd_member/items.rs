@@ -25,7 +25,7 @@ const NO_TIME: u64 = u64::MAX;
 pub struct Items {
     /// Whether the payloads are the data that etcd wrote, instead of requests and configurations of raftctl.
     pub(super) is_untranslated: bool,
-    member: Arc<EtcdMember>,
+    pub(super) member: Arc<EtcdMember>,
     segments: VecDeque<SegmentItem>,
     first: Index,
     open: Option<OpenFile>,

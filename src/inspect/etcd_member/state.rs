@@ -4,7 +4,7 @@
 //! that it applies. Keys keep the revisions of etcd all the same: see `EtcdRevisions`.
 
 use std::iter;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use raftctl_kv::codec::{EntryError, Kind, RecordHeader, Settings};
 use raftctl_kv::state_machine::{
@@ -15,7 +15,7 @@ use raftctl_raft::{ENTRY_VERSION_NEWEST, Index};
 use raftctl_storage::reader::Item;
 
 use super::items::Items;
-use super::{Action, Database, EtcdMember, Request, Row, Store};
+use super::{Action, Database, EtcdMember, Op, Request, Row, Store};
 
 /// What a replay of etcd's log needs besides the state machine.
 #[derive(Debug, Default)]
@@ -23,6 +23,12 @@ pub struct EtcdState {
     store: Store,
     /// The entries that follow, as etcd wrote them.
     entries: Option<Items>,
+    /// The entries that may have had another outcome, in ascending order.
+    pub uncertain: Vec<Index>,
+    /// Whether the keys may differ from those of etcd since such an entry.
+    may_differ: bool,
+    /// The compacted revision and the rows of the database, once an entry has needed them.
+    stored: OnceLock<Option<(u64, Vec<Row>)>>,
 }
 
 impl EtcdMember {
@@ -62,7 +68,7 @@ impl EtcdMember {
         let mut machine = StateMachine::new(u64::MAX, SessionLimits::default());
         machine.set_entry_version(ENTRY_VERSION_NEWEST);
         machine.skip(1, 0);
-        (machine, EtcdState { store: Store::default(), entries: Some(self.untranslated(Index(1))) })
+        (machine, EtcdState { entries: Some(self.untranslated(Index(1))), ..EtcdState::default() })
     }
 
     /// The state of the newest database, without the entries after it.
@@ -88,7 +94,7 @@ impl EtcdMember {
         machine.set_users(image.users().cloned());
         // etcd had accepted every value in its log.
         machine.set_value_bytes_max(u64::MAX);
-        Ok((machine, EtcdState { store, entries: Some(self.untranslated(last.index.next())) }))
+        Ok((machine, EtcdState { store, entries: Some(self.untranslated(last.index.next())), ..EtcdState::default() }))
     }
 
     fn undo_later_alarms(self: &Arc<EtcdMember>, store: &mut Store, applied: Index) {
@@ -138,7 +144,8 @@ impl EtcdState {
             Some(_) => return Ok(None),
             None => return Err(EntryError::Malformed("the log changed while it was being read".to_owned())),
         };
-        let effect = self.store.apply(&request);
+        let is_admitted = self.admits(&request, header.id.index);
+        let effect = self.store.apply_if(is_admitted, &request);
         let mirrored = match request.action {
             Action::Unknown => return Err(EntryError::UnknownCommand),
             _ if effect.is_refused => return Ok(None),
@@ -164,6 +171,36 @@ impl EtcdState {
         let outcome =
             if effect.has_failed_condition { Outcome::ConditionFailed { current: None } } else { Outcome::Written };
         Ok(Some(machine.apply_request(machine.applied() + 1, header.id.term.0, &write, |_| outcome)))
+    }
+
+    /// Whether etcd has probably carried out a request. Releases differ in the permissions that they check, so the
+    /// database decides where it can.
+    fn admits(&mut self, request: &Request, index: Index) -> bool {
+        let (is_likely, is_certain) = self.store.admits(request);
+        if is_certain {
+            let reads_keys = matches!(&request.action, Action::Write { txn, .. }
+                if self.may_differ && (!txn.is_unconditional() || txn.ops().any(|op| matches!(op, Op::Delete(_)))));
+            self.uncertain.extend(reads_keys.then_some(index));
+            return is_likely;
+        }
+        let is_stored = self.is_stored(request, index);
+        if is_stored == Some(false) {
+            return false;
+        }
+        // Even a stored change proves nothing: a user with more rights may have repeated the request.
+        self.uncertain.push(index);
+        self.may_differ |= is_stored.is_none() || !is_likely;
+        is_likely
+    }
+
+    /// Whether the next revision in the database has the change of a request; none if the database does not tell.
+    fn is_stored(&self, request: &Request, index: Index) -> Option<bool> {
+        let member = &self.entries.as_ref()?.member;
+        let (path, _) = member.database().filter(|(_, applied)| index <= applied.index && !self.may_differ)?;
+        let read = || member.content_of(path).ok().map(|database| (database.store.compacted_to, database.rows));
+        let (compacted_to, rows) = self.stored.get_or_init(read).as_ref()?;
+        let next = rows.get(rows.partition_point(|row| row.at.0 <= self.store.revision));
+        self.store.begins_with(request, next).filter(|_| self.store.revision >= *compacted_to)
     }
 }
 

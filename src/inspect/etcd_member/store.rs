@@ -176,9 +176,28 @@ impl Store {
         (likely, always == ever)
     }
 
+    /// Whether `row` is the first change that a write makes if it is admitted; none if it makes no change.
+    pub fn begins_with(&self, request: &Request, row: Option<&Row>) -> Option<bool> {
+        let Action::Write { txn, .. } = &request.action else { return None };
+        self.path(txn, true).into_iter().find_map(|(op, _)| match op {
+            Op::Put(put) => Some(row.is_some_and(|row| {
+                !row.is_deletion && row.key == put.key && (put.ignore_value || row.value == put.value)
+            })),
+            Op::Delete(deletion) => {
+                let first = self.rows_in(&KeyRange::new(deletion.key.clone(), deletion.range_end.clone())).next()?;
+                Some(row.is_some_and(|row| row.is_deletion && row.key == first.key))
+            }
+            _ => None,
+        })
+    }
+
     /// Applies the request of the next entry.
     pub fn apply(&mut self, request: &Request) -> Effect {
-        let (is_admitted, _) = self.admits(request);
+        self.apply_if(self.admits(request).0, request)
+    }
+
+    /// `apply` for a caller that knows whether etcd has admitted the request.
+    pub fn apply_if(&mut self, is_admitted: bool, request: &Request) -> Effect {
         // A token names the revision that etcd had counted.
         self.may_miscount &= request.auth_revision != self.users.revision();
         let mut effect = Effect { rows: Vec::new(), is_refused: !is_admitted, has_failed_condition: false };

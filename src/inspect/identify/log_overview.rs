@@ -46,7 +46,7 @@ impl LogOverview {
     /// Reads a whole log.
     pub(super) fn of_log(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) -> LogOverview {
         let source = Source::on(disk.clone(), path);
-        let read = source.walk().and_then(|walk| LogOverview::read(&source, watch(walk, progress), Index(0)));
+        let read = source.watched(progress).and_then(|items| LogOverview::read(&source, items, Index(0)));
         read.unwrap_or_else(LogOverview::failed)
     }
 

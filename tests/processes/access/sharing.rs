@@ -175,7 +175,11 @@ fn a_limited_identity_reaches_only_its_keys_on_the_etcd_port_of_a_follower() {
         check(line, false);
     }
     assert_eq!(shell.ok("raftctl scan billing/"), "billing/rate\tsecret");
-    assert_eq!(shell.ok("raftctl log show leader -q --key shop/rate --csv | sed 's/.*,//' | uniq"), "author\nshop");
+    assert_eq!(
+        shell
+            .ok("raftctl log show leader -q --key shop/rate --csv | sed -E 's/,(committed|true),.*//; s/.*,//' | uniq"),
+        "author\nshop"
+    );
     shell.ok(&format!("raftctl get shop/a --node {0}; raftctl metrics {0} >metrics", follower["name"]));
     for protocol in ["native", "grpc", "json", "http"] {
         shell.ok(&format!("grep 'duration_seconds_count.protocol=.{protocol}.,kind=.read.* [1-9]' metrics"));

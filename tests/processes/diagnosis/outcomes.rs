@@ -51,7 +51,7 @@ fn outcomes_are_the_same_in_every_order_and_unknown_without_values() {
     assert_eq!(outcomes(&home, &["n1", "--tail", "2"]), expected[2..]);
     expected.reverse();
     assert_eq!(outcomes(&home, &["n1", "--reverse"]), expected);
-    assert!(shell.ok("raftctl log show n1 --key no --csv").ends_with(",no_effect,cli"));
+    assert!(shell.ok("raftctl log show n1 --key no --csv").ends_with(",no_effect,cli,true,,"));
     let redacted = shell.ok("raftctl bundle b.tar --with-log --redact-values && raftctl log show b.tar");
     assert_eq!(redacted.matches("[outcome unknown]").count(), 4, "{redacted}");
 }

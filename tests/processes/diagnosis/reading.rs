@@ -21,6 +21,8 @@ use serde_json::Value;
 
 use crate::common::{self, Ran, content};
 
+mod answers;
+mod changing;
 #[path = "../../fuzz/src/lib.rs"]
 mod fuzz;
 
@@ -209,7 +211,7 @@ fn sessions_are_a_filter_and_values_with_commas_are_quoted() {
         "{}",
         lines[1]
     );
-    assert_eq!((lines.len(), lines[0].split(',').count(), lines[2].split(',').count()), (3, 17, 17));
+    assert_eq!((lines.len(), lines[0].split(',').count(), lines[2].split(',').count()), (3, 20, 20));
     let both = home.run(&["log", "show", "n1", "--csv", "-o", "json"]);
     assert!(both.exit == 2 && both.stderr.contains("--csv"), "{}", both.stderr);
 }

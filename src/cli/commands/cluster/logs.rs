@@ -13,7 +13,7 @@ use raftctl_storage::layout;
 use super::log_lines::{node_style, print_line};
 use super::nodes::named_nodes;
 use crate::Context;
-use crate::base::arguments::{SpanEnd, node_name, span_end};
+use crate::base::arguments::{SpanEnd, node_name, span_end, span_until};
 use crate::base::facts;
 use crate::connection::logged_events::note_rotated;
 use crate::targets::selection::{self, LocalNode};
@@ -46,7 +46,7 @@ pub struct Args {
     pub since: Option<SpanEnd>,
 
     /// Show only lines up to this time
-    #[arg(long, value_name = "TIME", value_parser = span_end, conflicts_with = "follow")]
+    #[arg(long, value_name = "TIME", value_parser = span_until, conflicts_with = "follow")]
     pub until: Option<SpanEnd>,
 
     /// Minimum level: error, warn, info or debug

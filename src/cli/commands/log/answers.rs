@@ -56,7 +56,7 @@ pub(super) fn run(
         Ok(true)
     })?;
     progress.finish();
-    reading.check_state(run.at());
+    let committed = reading.check_state(run.at());
     reading.check_replay(run.from);
     if changes.len() == CHANGES_MAX {
         context.printer.alert(format_args!("only the last {CHANGES_MAX} changes are listed; --at shows earlier ones"));
@@ -77,6 +77,7 @@ pub(super) fn run(
             now: AnswerView::new(&now),
             before: AnswerView::new(&before),
             changes: changes.into_iter().collect::<Vec<Change>>(),
+            committed,
         };
         context.printer.document("raftctl.log-answer/v1", &document)?;
         return Ok(exit);

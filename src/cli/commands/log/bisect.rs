@@ -6,6 +6,7 @@ use std::os::unix::ffi::OsStrExt as _;
 
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::bisect::{Bisection, Condition, Found, bisect};
+use raftctl_inspect::certainty::Certainty;
 use raftctl_inspect::entry::EntryView;
 use raftctl_inspect::filter::Filter;
 use raftctl_inspect::log::{Source, StoredEntry};
@@ -66,13 +67,13 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let answer =
         bisect(source, &condition, &|bytes| progress.advance(bytes)).map_err(|error| replay_failure(source, &error))?;
     drop(progress);
-    check_search(&reading, answer.from, answer.found.is_some());
+    let committed = check_search(&reading, answer.from, answer.to, answer.found.is_some());
     let text = arguments.until.to_string_lossy().into_owned();
     if !context.printer.is_table() {
-        context.printer.document("raftctl.log-bisect/v1", &document(source, &text, &answer))?;
+        context.printer.document("raftctl.log-bisect/v1", &document(source, &text, &answer, committed))?;
     }
     if let Some(found) = &answer.found {
-        return if context.printer.is_table() { print(context, source, found) } else { Ok(Exit::Done) };
+        return if context.printer.is_table() { print(context, source, found, committed) } else { Ok(Exit::Done) };
     }
     if answer.held_before {
         let from = answer.from;
@@ -84,11 +85,12 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
 }
 
 /// The condition may also have become true before the search began, or after the log ends.
-fn check_search(reading: &Reading<'_>, from: LogId, is_found: bool) {
+fn check_search(reading: &Reading<'_>, from: LogId, to: LogId, is_found: bool) -> Certainty {
     reading.check_replay(from);
     if !is_found {
         reading.check_end(&Filter::default());
     }
+    reading.check_committed(to)
 }
 
 fn never_true(source: &Source, condition: &str, from: LogId, to: LogId) -> Failure {
@@ -130,7 +132,7 @@ fn search_answers(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
     })?;
     let to = found.as_ref().map_or(run.at(), |found| found.entry.header.id);
     progress.finish();
-    check_search(&reading, from, found.is_some());
+    let committed = check_search(&reading, from, to, found.is_some());
     if !context.printer.is_table() {
         let document = object! {
             node: source.node.clone(),
@@ -144,11 +146,12 @@ fn search_answers(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
             call: found.as_ref().map(|found| AnswerView::new(&found.answer)),
             before: found.as_ref().map(|found| AnswerView::new(&found.before)),
             after: found.as_ref().map(|found| AnswerView::new(&found.after)),
+            committed,
         };
         context.printer.document("raftctl.log-bisect/v1", &document)?;
     }
     match found {
-        Some(found) if context.printer.is_table() => print_call(context, source, &found),
+        Some(found) if context.printer.is_table() => print_call(context, source, &found, committed),
         Some(_) => Ok(Exit::Done),
         None if held_before => {
             let what = "it was already true after entry";
@@ -161,10 +164,15 @@ fn search_answers(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
     }
 }
 
-fn print_call(context: &Context, source: &Source, found: &FoundCall) -> Result<Exit, Failure> {
+fn print_call(context: &Context, source: &Source, found: &FoundCall, committed: Certainty) -> Result<Exit, Failure> {
     let entry = found.entry.view(source.node.as_deref(), context.printer.stdout_is_terminal());
     let printer = &context.printer;
-    printer.line(format_args!("entry {}@{} made it true: {}", entry.index, entry.term, entry.says))?;
+    printer.line(format_args!(
+        "entry {}@{} made it true: {}",
+        entry.index,
+        entry.term,
+        committed.mark(entry.says.clone())
+    ))?;
     printer.line(format_args!("  answer  {}", answer_text(&found.answer)))?;
     printer.line(format_args!("  before  {}", answer_text(&found.before)))?;
     printer.line(format_args!("  after   {}", answer_text(&found.after)))?;
@@ -188,10 +196,10 @@ fn condition(text: &OsString) -> Result<Condition, Failure> {
     Condition::parse(words.iter().map(|word| word.as_bytes())).map_err(|error| refused(&error))
 }
 
-fn print(context: &Context, source: &Source, found: &Found) -> Result<Exit, Failure> {
+fn print(context: &Context, source: &Source, found: &Found, committed: Certainty) -> Result<Exit, Failure> {
     let printer = &context.printer;
     let entry = found.step.entry.view(source.node.as_deref(), false);
-    let text = found.step.entry.text(printer.stdout_is_terminal());
+    let text = committed.mark(found.step.entry.text(printer.stdout_is_terminal()));
     printer.line(format_args!("entry {}@{} made it true: {text}", entry.index, entry.term))?;
     let before = found.before.as_ref().map_or_else(
         || "the key did not exist".to_owned(),
@@ -207,7 +215,7 @@ fn print(context: &Context, source: &Source, found: &Found) -> Result<Exit, Fail
     print_place(context, &entry)
 }
 
-fn document(source: &Source, condition: &str, answer: &Bisection) -> impl Serialize {
+fn document(source: &Source, condition: &str, answer: &Bisection, committed: Certainty) -> impl Serialize {
     let found = answer.found.as_ref();
     object! {
         node: source.node.clone(),
@@ -222,5 +230,7 @@ fn document(source: &Source, condition: &str, answer: &Bisection) -> impl Serial
         entry: found.map(|found| found.step.entry.view(source.node.as_deref(), false)),
         before: found.and_then(|found| found.before.as_ref()).map(view),
         after: found.and_then(|found| found.after.as_ref()).map(view),
+        // Whether the entries up to `to` are committed.
+        committed,
     }
 }

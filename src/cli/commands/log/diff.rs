@@ -14,7 +14,7 @@ use raftctl_storage::reader::Damage;
 use super::name;
 use crate::Context;
 use crate::base::facts;
-use crate::targets::log_source::{damage_failure, sources};
+use crate::targets::log_source::{damage_failure, print_warnings, sources};
 use crate::terminal::output::{Cell, Table};
 use crate::terminal::progress::Progress;
 
@@ -50,6 +50,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let progress = Progress::new(context, "comparing", sources.iter().map(Source::length_bytes).sum());
     let (diff, damage) = diff(&sources, &|bytes| progress.advance(bytes)).map_err(|error| refusal(&sources, &error))?;
     drop(progress);
+    sources.iter().for_each(|source| print_warnings(context, source));
     let is_running = sources.iter().any(Source::is_running);
     // A log that was read before its node wrote the last entries only seems to lack them.
     let losses = if is_running { Vec::new() } else { possible_losses(&diff) };

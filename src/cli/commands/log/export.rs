@@ -8,9 +8,10 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::export::{END_SCHEMA, EXPORT_SCHEMA, ExportEnd, ExportHeader, hexadecimal};
 use raftctl_inspect::filter::Filter;
 use raftctl_inspect::lines;
-use raftctl_inspect::log::{Source, StoredEntry, watch};
+use raftctl_inspect::log::{Source, StoredEntry, meter};
+use raftctl_inspect::reader::{Event, Reader};
 use raftctl_kv::codec::record::LINK_ORIGIN;
-use raftctl_raft::{ClusterId, Index, LogId, NodeId};
+use raftctl_raft::{ClusterId, LogId, NodeId};
 use raftctl_recovery::log_failures::{damaged, walk_failure};
 use raftctl_storage::reader::{Damage, Item};
 use raftctl_storage::segment::SegmentHeader;
@@ -62,13 +63,28 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let progress =
         Progress::new(context, format!("exporting {}", source.name()), source.length_bytes()).beside_stream(context);
     let mut export = Export::new(context, source);
-    let mut damage = None;
-    let walk = source.walk().map_err(|error| walk_failure(source, &error))?;
+    let mut failure = None;
+    let reader = Reader::open(source, filter.indexes()).map_err(|error| walk_failure(source, &error))?;
     let advance = |bytes| progress.advance(bytes);
-    for item in watch(walk.starting_at(Index(wanted.first)), &advance) {
+    let mut meter = meter(&advance);
+    for event in reader.within(&reading.own) {
+        let item = match event {
+            Event::Item(item) => item,
+            Event::Gap(gap) => {
+                failure = reading.check_gap(gap).or_else(|| export.has_begun.then(|| changed(source)));
+                if failure.is_some() { break } else { continue }
+            }
+            // The chain of checksums shows whether that has changed an exported entry.
+            _ => continue,
+        };
+        meter(&item);
         match item {
-            Item::Segment(segment) => export.segment(&segment.header),
+            Item::Segment(segment) if !export.has_begun => export.segment(&segment.header),
             Item::Record { header, .. } if header.id.index.0 > wanted.last => break,
+            Item::Record { header, .. } if export.has_begun && header.link != export.before.1 => {
+                failure = Some(changed(source));
+                break;
+            }
             Item::Record { file, offset, header, payload } => {
                 if wanted.contains(header.id.index.0) {
                     if context.printer.stdout_is_terminal() {
@@ -79,36 +95,36 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
                 export.before = (header.id, header.check);
             }
             Item::Damage(found) => {
-                damage = Some(found);
+                failure = Some(incomplete_export_failure(source, found));
                 break;
             }
-            Item::Marker { .. } | Item::TornTail { .. } | Item::Dead { .. } => {}
+            Item::Segment(_) | Item::Marker { .. } | Item::TornTail { .. } | Item::Dead { .. } => {}
         }
     }
     progress.finish();
-    export.end(damage.is_none())?;
-    match damage {
-        None => {
-            reading.check_start(&filter);
-            reading.check_end(&filter);
-            conclude(context, format_args!("exported {} of {}", counted(export.entries, "entry"), source.name()));
-            Ok(Exit::Done)
-        }
-        Some(found) => Err(incomplete_export_failure(source, found)?),
+    export.end(failure.is_none())?;
+    failure.map_or(Ok(()), Err)?;
+    reading.check_start(&filter);
+    reading.check_end(&filter);
+    if export.entries > 0 {
+        reading.check_committed(export.before.0);
     }
+    conclude(context, format_args!("exported {} of {}", counted(export.entries, "entry"), source.name()));
+    Ok(Exit::Done)
 }
 
 /// The error for a log that could not be read to its end. The damage is checked again first: an entry that a node is
 /// just writing looks damaged, too.
-fn incomplete_export_failure(source: &Source, found: Damage) -> Result<Failure, Failure> {
-    let confirmed = source.confirm(vec![found]).map_err(|error| walk_failure(source, &error))?;
-    Ok(confirmed.first().map_or_else(
-        || {
-            Failure::new(Code::Unreadable, format!("the log of {} changed while it was being read", source.name()))
-                .fix("export again, up to an earlier entry")
-        },
-        damaged,
-    ))
+fn incomplete_export_failure(source: &Source, found: Damage) -> Failure {
+    match source.confirm(vec![found]) {
+        Ok(confirmed) => confirmed.first().map_or_else(|| changed(source), damaged),
+        Err(error) => walk_failure(source, &error),
+    }
+}
+
+fn changed(source: &Source) -> Failure {
+    Failure::new(Code::Unreadable, format!("the log of {} changed while it was being read", source.name()))
+        .fix("export again, up to an earlier entry")
 }
 
 struct Export<'a> {

@@ -8,11 +8,13 @@ use std::cell::Cell;
 use std::collections::VecDeque;
 
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_inspect::certainty::Certainty;
 use raftctl_inspect::configs::ConfigChanges;
 use raftctl_inspect::entry::{EntryView, attaches_lease, author_of};
 use raftctl_inspect::filter::Filter;
-use raftctl_inspect::lines::{self, ENTRY_SCHEMA, USUAL_LINE_BYTES};
-use raftctl_inspect::log::{Source, StoredEntry, read_entry, watch};
+use raftctl_inspect::lines::{self, ENTRY_SCHEMA, KeysOf, USUAL_LINE_BYTES, WithOutcome};
+use raftctl_inspect::log::{Source, StoredEntry, meter, read_entry};
+use raftctl_inspect::reader::{Event, Gap, Reader};
 use raftctl_kv::codec::{Kind, RecordHeader};
 use raftctl_raft::{Index, LogId};
 use raftctl_recovery::log_failures::walk_failure;
@@ -22,6 +24,7 @@ use super::bookkeeping::Bookkeeping;
 use super::calls::KeptAnswers;
 use super::configs::{EntryWithChanges, changes};
 use super::outcomes::{Outcome, Outcomes, SHORT_LISTING_MAX};
+use super::reading::Reading;
 use crate::Context;
 use crate::base::arguments::OutputFormat;
 use crate::terminal::output::object;
@@ -35,8 +38,8 @@ const PLACES_MAX: usize = 500_000;
 /// The same for the payloads of entries that cannot be read again at an offset.
 const KEPT_BYTES_MAX: usize = 128 << 20;
 
-const CSV_HEADING: &str =
-    "node,index,term,time,kind,says,op,key,value,base64,session,serial,payload_bytes,file,offset,outcome,author";
+const CSV_HEADING: &str = "node,index,term,time,kind,says,op,key,value,base64,session,serial,payload_bytes,file,offset,\
+     outcome,author,committed,etcd_revision,keys";
 
 /// What decides the length of a listing, besides its filter.
 #[derive(Clone, Copy, Default)]
@@ -50,16 +53,22 @@ pub(super) struct Length {
 pub(super) struct Show<'a> {
     pub(super) context: &'a Context,
     pub(super) source: &'a Source,
+    reading: &'a Reading<'a>,
     pub(super) filter: Filter,
+    wants_all: bool,
     length: Length,
     progress: &'a Progress,
     csv: bool,
     shorten: bool,
     configs: ConfigChanges<'a>,
     answers: KeptAnswers<'a>,
-    pub(super) outcomes: Outcomes<'a>,
+    outcomes: Outcomes<'a>,
     /// Whether a wanted key had a lease. The filter leaves out the end of that lease.
     pub(super) hides_lease: Cell<bool>,
+    /// Whether the node has removed entries before they were read.
+    has_lost_entries: Cell<bool>,
+    /// The error with which the command ends because of that.
+    pub(super) incomplete: Cell<Option<Failure>>,
 }
 
 /// The result of printing.
@@ -68,9 +77,10 @@ pub(super) struct Found {
     /// Number of entries that were printed.
     pub(super) shown: u64,
     pub(super) damage: Vec<Damage>,
-    /// Last entry of the log, whether wanted or not, and the sequence number of the newest segment.
-    pub(super) last: Option<LogId>,
-    pub(super) sequence: u64,
+    /// The reader, if it has reached the end of the log.
+    pub(super) reader: Option<Reader>,
+    /// Whether the entries are only counted, so that a later pass reports the gaps.
+    is_count: bool,
     /// First entry of the oldest segment at the beginning.
     pub(super) oldest: Option<Index>,
 }
@@ -120,14 +130,17 @@ impl<'a> Show<'a> {
         filter: Filter,
         length: Length,
         csv: bool,
-        source: &'a Source,
+        reading: &'a Reading<'a>,
         progress: &'a Progress,
     ) -> Show<'a> {
+        let source = reading.source();
         let is_table = context.printer.is_table() && !csv;
         let shorten = is_table && context.printer.stdout_is_terminal();
         Show {
             context,
             source,
+            reading,
+            wants_all: filter.is_empty(),
             filter,
             length,
             progress,
@@ -137,6 +150,8 @@ impl<'a> Show<'a> {
             answers: KeptAnswers::of(source),
             outcomes: Outcomes::new(context, source, is_table),
             hides_lease: Cell::new(false),
+            has_lost_entries: Cell::new(false),
+            incomplete: Cell::new(None),
         }
     }
 
@@ -176,7 +191,7 @@ impl<'a> Show<'a> {
             if bookkeeping.is_after_gap(&entry) {
                 self.end_run(&mut bookkeeping)?;
             }
-            if !bookkeeping.take(&entry, &self.configs) {
+            if self.certainty(entry.header.id)? != Certainty::Committed || !bookkeeping.take(&entry, &self.configs) {
                 self.end_run(&mut bookkeeping)?;
                 self.entry(&entry)?;
             }
@@ -201,8 +216,7 @@ impl<'a> Show<'a> {
         }
     }
 
-    /// Prints the last `count` wanted entries, in order; with `reads_to_end` also those that a running node adds
-    /// meanwhile.
+    /// Prints the last `count` wanted entries, in order.
     pub(super) fn tail(&self, count: u64, reads_to_end: bool) -> Result<Found, Failure> {
         let (first, total) = self.count_from_end(count)?;
         self.end_of(Span { first, last: None, reads_to_end }, total, count)
@@ -217,7 +231,7 @@ impl<'a> Show<'a> {
                 break;
             }
             first = segment.first;
-            total += self.pass(segment, &mut Found::default(), &mut |_, _| Ok(true))?;
+            total += self.pass(segment, &mut Found { is_count: true, ..Found::default() }, &mut |_, _| Ok(true))?;
         }
         Ok((first, total))
     }
@@ -229,7 +243,8 @@ impl<'a> Show<'a> {
         let mut found = Found::default();
         let mut shown = 0;
         self.pass(span, &mut found, &mut |number, entry| {
-            if printed.contains(&number) {
+            // The entries to skip are in the oldest segment, which the node removes first.
+            if printed.contains(&number) || self.has_lost_entries.get() {
                 self.entry(&entry)?;
                 shown += 1;
             }
@@ -262,22 +277,30 @@ impl<'a> Show<'a> {
         // Only a walk can translate the entries of etcd and of an export.
         let is_kept = self.source.is_of_etcd() || self.source.is_export();
         let mut file = None;
-        let mut met = 0;
+        let (mut met, mut newest) = (0, segment.first);
         self.pass(segment, found, &mut |number, entry| {
-            // A running node may have begun another segment since the segments were listed.
-            if number >= end || file.as_ref().is_some_and(|file| *file != entry.file) {
+            let is_elsewhere = *file.get_or_insert_with(|| entry.file.clone()) != entry.file;
+            if number >= end {
                 return Ok(false);
             }
-            met = number + 1;
-            file.get_or_insert(entry.file.clone());
-            last.push(if is_kept { Place::Entry(Box::new(entry)) } else { Place::Offset(entry.offset) }, keep);
+            (met, newest) = (number + 1, entry.header.id.index);
+            // A later segment has the entries that replace those of this one.
+            last.push(
+                if is_kept || is_elsewhere { Place::Entry(Box::new(entry)) } else { Place::Offset(entry.offset) },
+                keep,
+            );
             Ok(true)
         })?;
         let Some(path) = file else { return Ok(0) };
         let unreadable = |error: std::io::Error| {
             Failure::new(Code::Unreadable, format!("cannot read {}", path.display())).because(&error)
         };
-        let opened = self.source.disk().open(&path).map_err(unreadable)?;
+        let opened = match self.source.open_segment(&path) {
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
+                return self.change(&Event::Gap(Gap::removed(segment.first, newest))).map(|()| 0);
+            }
+            opened => opened.map_err(unreadable)?,
+        };
         let places = last.places;
         for place in places.iter().rev() {
             match place {
@@ -298,6 +321,11 @@ impl<'a> Show<'a> {
         let live = walk.segments().filter(|one| one.until.is_none_or(|until| until >= one.header.first));
         let mut spans: Vec<Span> =
             live.map(|one| Span { first: one.header.first, last: one.until, reads_to_end: false }).collect();
+        // The node may have removed its oldest segments since the command began. A pass over them names the gap.
+        let first = self.filter.first().max(self.reading.own.first);
+        if let Some(oldest) = spans.first().filter(|oldest| oldest.first > first) {
+            spans.insert(0, Span { first, last: Some(oldest.first.prev()), reads_to_end: false });
+        }
         let wanted = self.filter.index.map_or(u64::MAX, |(_, last)| last);
         spans.retain(|span| span.first.0 <= wanted);
         spans.reverse();
@@ -308,21 +336,32 @@ impl<'a> Show<'a> {
     fn pass(&self, span: Span, found: &mut Found, each: &mut Each<'_>) -> Result<u64, Failure> {
         let mut number = 0;
         let advance = |bytes| self.progress.advance(bytes);
-        let walk = self.source.walk().map_err(|error| walk_failure(self.source, &error))?;
+        let mut meter = meter(&advance);
+        let last = span.last.unwrap_or(Index(u64::MAX)).min(*self.filter.indexes().end());
+        let reader = Reader::open(self.source, span.first.max(self.filter.first())..=last);
+        let mut reader = reader.map_err(|error| walk_failure(self.source, &error))?.within(&self.reading.own);
         self.configs.begin();
-        found.oldest = found.oldest.or(walk.segments().next().map(|segment| segment.header.first));
-        for item in watch(walk.starting_at(span.first), &advance) {
+        if span.reads_to_end {
+            found.oldest = self.source.segment_names().first().map(|segment| segment.first);
+        }
+        for event in reader.by_ref() {
+            let Event::Item(item) = event else {
+                if !found.is_count {
+                    self.change(&event)?;
+                }
+                continue;
+            };
+            meter(&item);
             match item {
                 Item::Record { file, offset, header, payload } => {
                     let is_past_end = span.last.is_some_and(|last| header.id.index > last);
                     if is_past_end || !span.reads_to_end && self.filter.is_behind(&header) {
                         return Ok(number);
                     }
-                    found.last = Some(header.id);
                     if header.kind == Kind::Config {
                         self.configs.pass(header.id, &payload);
                     }
-                    if header.id.index >= span.first && self.filter.wants(&header, &payload) {
+                    if header.id.index >= span.first && self.wants(&header, &payload) {
                         let go_on = each(number, StoredEntry { file, offset, header, payload })?;
                         number += 1;
                         if !go_on {
@@ -342,15 +381,52 @@ impl<'a> Show<'a> {
                         file.display()
                     ));
                 }
-                Item::Segment(segment) => found.sequence = segment.header.sequence,
-                Item::Marker { .. } | Item::Dead { .. } => {}
+                Item::Segment(_) | Item::Marker { .. } | Item::Dead { .. } => {}
             }
         }
+        found.reader = span.reads_to_end.then_some(reader);
         Ok(number)
     }
 
+    /// Reports what the node has done to the log meanwhile, or a gap.
+    pub(super) fn change(&self, event: &Event) -> Result<(), Failure> {
+        let (note, says) = match *event {
+            Event::Gap(gap) => {
+                self.progress.clear();
+                self.context.printer.flush()?;
+                self.incomplete.set(self.incomplete.take().or(self.reading.check_gap(gap)));
+                if !gap.is_removed {
+                    return Ok(());
+                }
+                self.has_lost_entries.set(true);
+                ("gap", gap.to_string())
+            }
+            Event::Truncated { first, last, term } => {
+                let conflict = term.map(|term| format!(", conflict with term {term}")).unwrap_or_default();
+                ("truncated", format!("truncated {first}..{last}{conflict}"))
+            }
+            Event::Installed(last) => (
+                "installed",
+                format!("a snapshot up to {last} was installed; the log continues with {}", last.index.next()),
+            ),
+            _ => return Ok(()),
+        };
+        self.outcomes.forget();
+        self.configs.begin();
+        self.note(note, says)
+    }
+
     pub(super) fn wants(&self, header: &RecordHeader, payload: &[u8]) -> bool {
-        self.filter.wants(header, payload)
+        self.wants_all || self.filter.wants(header, payload)
+    }
+
+    fn certainty(&self, id: LogId) -> Result<Certainty, Failure> {
+        if let Some(known) = self.reading.commits.borrow().known(id) {
+            return Ok(known);
+        }
+        // The earlier entries must not wait for this answer.
+        self.context.printer.flush()?;
+        Ok(self.reading.certainty(id))
     }
 
     /// Whether the listing has at most `SHORT_LISTING_MAX` entries.
@@ -376,16 +452,17 @@ impl<'a> Show<'a> {
     pub(super) fn entry(&self, entry: &StoredEntry) -> Result<(), Failure> {
         let printer = &self.context.printer;
         let view = || entry.view(self.source.node.as_deref(), false);
-        let author = || author_of(entry.header.kind, &entry.payload);
         let outcome = self.outcomes.of(entry, || self.is_short());
-        if (self.filter.key.is_some() || self.filter.prefix.is_some())
-            && attaches_lease(entry.header.kind, &entry.payload)
-        {
+        let selects_keys = self.filter.key.is_some() || self.filter.prefix.is_some();
+        // The revisions take another pass over all files, so only the search for a key gets them.
+        let etcd_revision = if selects_keys { self.outcomes.etcd_revision(entry.header.id.index) } else { None };
+        let row = Row { entry, outcome, committed: self.certainty(entry.header.id)?, etcd_revision };
+        if selects_keys && attaches_lease(entry.header.kind, &entry.payload) {
             self.hides_lease.set(true);
         }
         if self.csv {
             self.clear_progress();
-            return printer.bytes(csv_line(&view(), &outcome, author().as_deref()).as_bytes());
+            return printer.bytes(csv_line(&view(), &row).as_bytes());
         }
         let call = self.answers.call(entry);
         let change = (entry.header.kind == Kind::Config).then(|| self.configs.at(entry.header.id));
@@ -394,14 +471,10 @@ impl<'a> Show<'a> {
         if !printer.is_table() {
             let view = view();
             return match (&call, &change) {
-                (Some(call), _) => printer.item(ENTRY_SCHEMA, &outcome.with(call.with_entry(&view), author())),
-                (_, Some(change)) => {
-                    printer.item(ENTRY_SCHEMA, &outcome.with(EntryWithChanges::new(&view, change), author()))
-                }
-                _ if printer.format() == OutputFormat::Json => {
-                    printer.bytes(&lines::json(&outcome.with(&view, author())))
-                }
-                _ => printer.item(ENTRY_SCHEMA, &outcome.with(&view, author())),
+                (Some(call), _) => printer.item(ENTRY_SCHEMA, &row.with(call.with_entry(&view))),
+                (_, Some(change)) => printer.item(ENTRY_SCHEMA, &row.with(EntryWithChanges::new(&view, change))),
+                _ if printer.format() == OutputFormat::Json => printer.bytes(&lines::json(&row.with(&view))),
+                _ => printer.item(ENTRY_SCHEMA, &row.with(&view)),
             };
         }
         let text = entry.text_beside_kind(self.shorten);
@@ -410,7 +483,7 @@ impl<'a> Show<'a> {
             (_, Some(change)) => [vec![text], changes(change)].concat().join("; "),
             (None, None) => text,
         };
-        printer.line_with(&lines::columns(entry), &outcome.mark(content))
+        printer.line_with(&lines::columns(entry), &row.mark(content))
     }
 
     /// Prints an event in the log's files that is no entry. With comma-separated values it is a note on stderr.
@@ -430,8 +503,43 @@ impl<'a> Show<'a> {
     }
 }
 
+/// An entry, with what the other entries and files say about it.
+struct Row<'a> {
+    entry: &'a StoredEntry,
+    outcome: Outcome,
+    committed: Certainty,
+    etcd_revision: Option<u64>,
+}
+
+impl Row<'_> {
+    fn author(&self) -> Option<String> {
+        author_of(self.entry.header.kind, &self.entry.payload)
+    }
+
+    fn with<T>(&self, view: T) -> WithOutcome<'_, T> {
+        WithOutcome {
+            entry: view,
+            author: self.author(),
+            outcome: self.outcome.word(),
+            outcome_says: self.outcome.says(),
+            committed: self.committed,
+            etcd_revision: self.etcd_revision,
+            keys: KeysOf(self.entry),
+        }
+    }
+
+    fn mark(&self, content: String) -> String {
+        self.committed.mark(match (self.etcd_revision, &self.outcome) {
+            // The revision shows that the write took effect.
+            (Some(revision), Outcome::Unknown) => format!("{content}  [etcd:{revision}]"),
+            (Some(revision), outcome) => outcome.mark(format!("{content}  [etcd:{revision}]")),
+            (None, outcome) => outcome.mark(content),
+        })
+    }
+}
+
 /// The cells of `CSV_HEADING`, with the end of the line.
-fn csv_line(view: &EntryView, outcome: &Outcome, author: Option<&str>) -> String {
+fn csv_line(view: &EntryView, row: &Row<'_>) -> String {
     let command = view.command.as_ref();
     let mut line = CsvLine(String::with_capacity(USUAL_LINE_BYTES));
     line.text(view.node.as_deref().unwrap_or_default());
@@ -449,8 +557,16 @@ fn csv_line(view: &EntryView, outcome: &Outcome, author: Option<&str>) -> String
     line.plain(&view.payload_bytes.to_string());
     line.text(&view.file);
     line.plain(&view.offset.to_string());
-    line.plain(outcome.word().unwrap_or_default());
-    line.text(author.unwrap_or_default());
+    line.plain(row.outcome.word().unwrap_or_default());
+    line.text(&row.author().unwrap_or_default());
+    line.plain(row.committed.is_committed().map_or("", |is_committed| if is_committed { "true" } else { "false" }));
+    line.plain(&row.etcd_revision.map(|revision| revision.to_string()).unwrap_or_default());
+    // A single command has its key in the column `key`.
+    if command.is_some() {
+        line.plain("")
+    } else {
+        line.text(&KeysOf(row.entry).text())
+    }
     line.finish()
 }
 
@@ -488,7 +604,8 @@ mod tests {
         log.append(5, 1);
         let context = Context::new(GlobalArguments::default(), Environment::default());
         let (source, progress) = (Source::at(folder.path()), Progress::new(&context, "reading", 0));
-        test(&Show::new(&context, Filter::default(), Length::default(), false, &source, &progress), &mut log);
+        let readings = Reading::each(&context, &[source]).unwrap();
+        test(&Show::new(&context, Filter::default(), Length::default(), false, &readings[0], &progress), &mut log);
     }
 
     #[test]
@@ -509,7 +626,11 @@ mod tests {
             log.append(8, 1);
             let span = Span { first, last: None, reads_to_end: false };
             assert_eq!(show.end_of(span, total, 3).unwrap().shown, 3);
-            assert_eq!(show.end_of(Span { reads_to_end: true, ..span }, total, 3).unwrap().shown, 3 + 8);
+            let followed = show.end_of(Span { reads_to_end: true, ..span }, total, 3).unwrap();
+            let mut reader = followed.reader.unwrap();
+            reader.refresh(show.filter.indexes()).unwrap();
+            let later = reader.filter(|event| matches!(event, Event::Item(Item::Record { .. })));
+            assert_eq!((followed.shown, later.count()), (3, 8));
         });
     }
 

@@ -8,6 +8,7 @@ mod calls;
 mod configs;
 pub mod diff;
 pub mod export;
+mod filters;
 pub mod follow;
 pub mod import;
 mod listing;
@@ -18,6 +19,7 @@ mod remote;
 pub mod show;
 pub mod stat;
 pub mod state;
+mod usage;
 pub mod verify;
 
 use raftctl_diagnostic::{Exit, Failure};
@@ -33,6 +35,7 @@ use crate::terminal::output::{PREVIEW_CHARACTERS, start_within};
 #[command(after_help = "\
 Examples:
   raftctl log show n1
+  raftctl log stat n1 --by prefix
   raftctl log diff n1 n2 n3
   raftctl log state n1 --at 120 --key colour
   raftctl log bisect n1 --read '{\"balance\": \"ann\"}' --until '< 0'
@@ -47,8 +50,8 @@ pub enum Command {
     Verify(verify::Args),
     /// Compare logs; exits with 5 if uncommitted entries differ, 7 if committed ones do
     Diff(diff::Args),
-    /// Show statistics: number, sizes, terms and times of entries
-    Stat(stat::Args),
+    /// Count entries by size, term and time, or writes by key, prefix or author
+    Stat(Box<stat::Args>),
     /// Show keys and values as of an entry, changes between entries, or the history of a key
     State(state::Args),
     /// Find the entry that first made a condition on a key, or on an answer of your program, true
@@ -67,7 +70,9 @@ impl Command {
                 Some(arguments.sources.clone()).filter(|sources| !sources.is_empty() || arguments.follow)
             }
             Command::Verify(arguments) => Some(arguments.sources.clone()),
-            Command::Stat(arguments) => Some(arguments.sources.clone()),
+            Command::Stat(arguments) => {
+                Some(arguments.sources.clone()).filter(|sources| !sources.is_empty() || arguments.groups.by.is_none())
+            }
             Command::Diff(arguments) => Some(arguments.sources.clone()),
             Command::State(arguments) => {
                 arguments.source.clone().filter(|_| arguments.request.program.is_none()).map(|source| vec![source])
@@ -82,7 +87,7 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
         Command::Show(arguments) => show::run(context, *arguments),
         Command::Verify(arguments) => verify::run(context, arguments),
         Command::Diff(arguments) => diff::run(context, arguments),
-        Command::Stat(arguments) => stat::run(context, arguments),
+        Command::Stat(arguments) => stat::run(context, *arguments),
         Command::State(arguments) => state::run(context, arguments),
         Command::Bisect(arguments) => bisect::run(context, arguments),
         Command::Export(arguments) => export::run(context, arguments),

@@ -4,10 +4,11 @@
 
 use std::borrow::Cow;
 use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::BTreeMap;
 
 use raftctl_inspect::effects::{Effect, Effects, STATE_BYTES_MAX, Unknown};
-use raftctl_inspect::lines::WithOutcome;
 use raftctl_inspect::log::{Source, StoredEntry};
+use raftctl_inspect::rescue::revisions_of;
 use raftctl_kv::codec::Kind;
 use raftctl_raft::Index;
 use raftctl_storage::layout::FatalEntry;
@@ -37,6 +38,7 @@ pub(super) struct Outcomes<'a> {
     has_explained_size: Cell<bool>,
     /// The entry that has crashed the node. Applying it would crash this command too.
     fatal_index: Option<u64>,
+    etcd_revisions: OnceCell<BTreeMap<u64, u64>>,
 }
 
 pub(super) enum Outcome {
@@ -56,6 +58,7 @@ impl<'a> Outcomes<'a> {
             source,
             is_table,
             fatal_index,
+            etcd_revisions: OnceCell::new(),
             effects: RefCell::new(Effects::of(source)),
             is_short: OnceCell::new(),
             state_bytes_max: Cell::new(STATE_BYTES_MAX),
@@ -98,6 +101,20 @@ impl<'a> Outcomes<'a> {
         }
     }
 
+    /// The revision that an entry of etcd has made, if the database proves it.
+    pub(super) fn etcd_revision(&self, index: Index) -> Option<u64> {
+        let read = || {
+            // The files need less memory than a state of the same size.
+            let bytes_max = 2 * largest_state_within(&MemoryLimits::of_this_process().look().limits);
+            if self.source.length_bytes() + self.source.snapshot_bytes() <= bytes_max {
+                return revisions_of(self.source);
+            }
+            self.context.printer.note("note: to get etcd's revisions, use a machine with more free memory");
+            BTreeMap::new()
+        };
+        self.source.is_of_etcd().then(|| self.etcd_revisions.get_or_init(read).get(&index.0).copied())?
+    }
+
     fn explain_size(&self, index: Index) {
         let limit_mib = self.state_bytes_max.get() >> 20;
         let fact =
@@ -137,10 +154,6 @@ impl Outcome {
         }
     }
 
-    pub(super) fn with<T>(&self, entry: T, author: Option<String>) -> WithOutcome<T> {
-        WithOutcome { entry, author, outcome: self.word(), outcome_says: self.says() }
-    }
-
     /// `delete rate, as user shop  [refused: permission denied]`
     pub(super) fn mark(&self, request: String) -> String {
         match (self, self.says()) {
@@ -149,7 +162,7 @@ impl Outcome {
         }
     }
 
-    fn says(&self) -> Option<Cow<'static, str>> {
+    pub(super) fn says(&self) -> Option<Cow<'static, str>> {
         match self {
             Outcome::NoWrite | Outcome::Known(Effect::Accepted) => None,
             Outcome::Unknown | Outcome::NotComputed => Some("outcome unknown".into()),

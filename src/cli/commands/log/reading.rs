@@ -1,14 +1,17 @@
 //! Chooses the log that can answer, and says what an answer lacks. Every `log` command that reports on the history
 //! does both here.
 
+use std::cell::RefCell;
 use std::ffi::OsString;
 
-use raftctl_diagnostic::Failure;
 use raftctl_diagnostic::advice::{Advice, same_command};
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_inspect::certainty::{Certainty, Commits};
 use raftctl_inspect::extent::{Extent, best};
 use raftctl_inspect::filter::Filter;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::log_end::MAY_BE_MISSING;
+use raftctl_inspect::reader::Gap;
 use raftctl_raft::{Index, LogId};
 use raftctl_recovery::log_failures::walk_failure;
 
@@ -19,8 +22,9 @@ use crate::targets::log_source;
 /// A log that a command reads, with the other logs of its cluster that are within reach.
 pub(super) struct Reading<'a> {
     context: &'a Context,
-    own: Extent,
+    pub(super) own: Extent,
     others: Vec<Extent>,
+    pub(super) commits: RefCell<Commits>,
 }
 
 impl<'a> Reading<'a> {
@@ -31,7 +35,7 @@ impl<'a> Reading<'a> {
             let (source, others) = remote::logs(context, Some(name))?;
             return Reading::beside(context, &source, &others);
         }
-        if log_source::is_whole_bundle(name)? {
+        if log_source::is_whole_cluster(context, name)? {
             return Reading::best_of(context, &log_source::sources(context, std::slice::from_ref(name))?, wanted);
         }
         let source = log_source::source(context, name)?;
@@ -51,7 +55,23 @@ impl<'a> Reading<'a> {
 
     pub(super) fn each(context: &'a Context, sources: &[Source]) -> Result<Vec<Self>, Failure> {
         let mut known = KnownExtents::default();
-        sources.iter().map(|source| known.reading(context, source, &log_source::logs_beside(context, source))).collect()
+        let reading = |source| {
+            let Reading { own, others, .. } =
+                known.reading(context, source, &log_source::logs_beside(context, source))?;
+            Ok(Reading::new(context, own, others, sources))
+        };
+        sources.iter().map(reading).collect()
+    }
+
+    /// `named` are further logs that may show which entries are committed.
+    fn new(context: &'a Context, own: Extent, others: Vec<Extent>, named: &[Source]) -> Self {
+        let (around, mut logs) = (log_source::logs_around(&own.source), Vec::new());
+        for log in others.iter().map(|other| &other.source).chain(named).chain(&around) {
+            if *log != own.source && !logs.contains(log) {
+                logs.push(log.clone());
+            }
+        }
+        Reading { context, commits: RefCell::new(Commits::new(&own, logs)), own, others }
     }
 
     fn beside(context: &'a Context, source: &Source, others: &[Source]) -> Result<Self, Failure> {
@@ -78,7 +98,7 @@ impl<'a> Reading<'a> {
             return Reading::beside(context, &sources[0], &[]);
         };
         context.printer.note(format_args!("the log of {}:", own.source.name()));
-        Ok(Reading { context, own, others })
+        Ok(Reading::new(context, own, others, &[]))
     }
 
     pub(super) fn source(&self) -> &Source {
@@ -118,17 +138,43 @@ impl<'a> Reading<'a> {
     }
 
     /// `check_end` for the state after an entry. The state after the last entry passes for the newest one.
-    pub(super) fn check_state(&self, at: LogId) {
+    pub(super) fn check_state(&self, at: LogId) -> Certainty {
         if at.index >= self.own.last.index {
             self.check_end(&Filter::default());
         }
-        let commit = self.source().newest_commit();
-        if at.index > commit {
-            let range = format!("{}..{}", commit.next(), at.index);
-            self.context
-                .printer
-                .warning(format_args!("entries {range} may not be committed, and could still be replaced"));
+        self.check_committed(at)
+    }
+
+    /// Warns if a conclusion from the entries up to `last` is not certain.
+    pub(super) fn check_committed(&self, last: LogId) -> Certainty {
+        let (certainty, printer) = (self.certainty(last), &self.context.printer);
+        let range = || format!("{}..{}", self.commits.borrow().first_uncertain(last), last.index);
+        match certainty {
+            Certainty::Committed => {}
+            Certainty::Superseded => printer.alert(format_args!(
+                "entry {} was never committed, so the cluster never had this state; use the log of another node",
+                last.index
+            )),
+            _ => printer.alert(format_args!("entries {} may not be committed, and could still be replaced", range())),
         }
+        log_source::print_warnings(self.context, self.source());
+        certainty
+    }
+
+    pub(super) fn certainty(&self, id: LogId) -> Certainty {
+        self.commits.borrow_mut().of(id)
+    }
+
+    /// Warns of a gap. Returns an error if the node has removed entries from the middle of the answer. At the start, that
+    /// is no worse than if the command had begun a moment later.
+    pub(super) fn check_gap(&self, gap: Gap) -> Option<Failure> {
+        let name = self.source().name();
+        self.context.printer.alert(format_args!("{name}: {gap}"));
+        (gap.is_removed && gap.first > self.own.first).then(|| {
+            Failure::new(Code::NotInLog, format!("the result for {name} is incomplete")).cause(gap.to_string()).fix(
+                "run it again with the output in a file, or use the log of another node; storage.keep_logs keeps more",
+            )
+        })
     }
 
     fn warn_of_start(&self, gap: String) {
@@ -168,11 +214,11 @@ impl KnownExtents {
         if let Some(Some(own)) = self.find(source)
             && others.iter().all(|other| other.last <= own.last)
         {
-            return Ok(Reading { context, own: own.clone(), others });
+            return Ok(Reading::new(context, own.clone(), others, &[]));
         }
         let own = Extent::of(source).map_err(|error| walk_failure(source, &error))?;
         self.0.push((source.clone(), Some(own.clone())));
-        Ok(Reading { context, own, others })
+        Ok(Reading::new(context, own, others, &[]))
     }
 
     fn of(&mut self, context: &Context, sources: &[Source]) -> Vec<Extent> {

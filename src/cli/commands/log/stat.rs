@@ -3,16 +3,18 @@
 use std::ffi::OsString;
 use std::time::Duration;
 
-use raftctl_diagnostic::{Exit, Failure};
+use raftctl_diagnostic::advice::same_command;
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::filter::Filter;
 use raftctl_inspect::stat::{LogStat, stat};
 use raftctl_recovery::log_failures::walk_failure;
 
+use super::filters::Filters;
 use super::reading::Reading;
-use super::{conclude, name};
+use super::{conclude, name, usage};
 use crate::Context;
 use crate::base::facts;
-use crate::targets::log_source::{damage_failure, sources};
+use crate::targets::log_source::{damage_failure, print_warnings, sources};
 use crate::terminal::output::{Cell, Table, object};
 use crate::terminal::progress::Progress;
 use crate::text::plot::{bar, plot};
@@ -27,16 +29,37 @@ const TERMS_SHOWN: usize = 20;
 Examples:
   raftctl log stat n1
   raftctl log stat n1 n2 n3 -o json
+  raftctl log stat --by prefix
+  raftctl log stat n1 --by key --prefix user/ --sort writes --limit 5
+  raftctl log stat n1 --by author --since 10m -o json
 
 Shows entries by size, kind and term, and a plot of entries per second, by the clocks of the leaders. -v adds the
-number of syncs, and the bytes of records, of replaced entries and of incomplete writes.")]
+number of syncs, and the bytes of records, of replaced entries and of incomplete writes.
+
+--by shows what has filled a log of raftctl or etcd, and takes the filters of `log show`. Without a node, it reads the
+most complete log. A request counts once for each key or range that it may change, even if it was refused. BYTES are
+those of its keys and values; a request without keys counts with its payload. Beyond 500,000 groups or 32 MiB of their
+names, the rows are an estimate, and say so.")]
 pub struct Args {
     /// Nodes, data directories, segment files or bundles [default: all nodes]
     #[arg(value_name = "NODE|PATH")]
     pub sources: Vec<OsString>,
+
+    #[command(flatten)]
+    pub groups: usage::Groups,
+
+    #[command(flatten)]
+    pub filters: Filters,
 }
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
+    if let Some(by) = arguments.groups.by {
+        return usage::run(context, &arguments.sources, &arguments.filters, &arguments.groups, by);
+    }
+    if !arguments.filters.filter().is_empty() {
+        return Err(Failure::new(Code::Usage, "the filters of `log stat` need --by")
+            .fix(("count the selected writes: ", same_command().with("--by", "key"))));
+    }
     let mut logs = Vec::new();
     let mut damage = Vec::new();
     let readings = Reading::each(context, &sources(context, &arguments.sources)?)?;
@@ -62,6 +85,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         context.printer.document("raftctl.log-stat/v1", &object! { logs })?;
     }
     for reading in &readings {
+        print_warnings(context, reading.source());
         reading.check_start(&Filter::default());
         reading.check_end(&Filter::default());
     }

@@ -5,6 +5,7 @@ use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt as _;
 
 use raftctl_diagnostic::{Exit, Failure};
+use raftctl_inspect::certainty::Certainty;
 use raftctl_inspect::effects::Effect;
 use raftctl_inspect::entry::{EntryView, author_of};
 use raftctl_inspect::filter::Filter;
@@ -13,7 +14,7 @@ use raftctl_inspect::moment::{Numbering, Target};
 use raftctl_inspect::replay::{Begin, Change, Replay, ReplayError, Step, changes, length_bytes};
 use raftctl_kv::codec::Kind;
 use raftctl_kv::state_machine::{Applied, Branch, Entry, Outcome, StateMachine, TransactionRejection};
-use raftctl_raft::Index;
+use raftctl_raft::{Index, LogId};
 use raftctl_recovery::earlier_state::index_in;
 use raftctl_recovery::log_failures::replay_failure;
 use serde::Serialize;
@@ -78,6 +79,8 @@ struct State {
     snapshot: Option<u64>,
     /// Last entry that this disk alone proves to be committed.
     commit: u64,
+    /// Whether the entries up to `at` are committed, by all logs at hand.
+    committed: Certainty,
     /// Number of keys in the whole state.
     keys: u64,
     items: Vec<ItemView>,
@@ -101,6 +104,7 @@ struct Written {
     outcome: Option<&'static str>,
     /// The key after the write; null when it does not exist.
     after: Option<ItemView>,
+    committed: Certainty,
 }
 
 #[derive(Serialize)]
@@ -172,7 +176,14 @@ fn state(
     };
     run_to(&mut replay, at, &mut note).map_err(failed)?;
     progress.finish();
-    reading.check_state(replay.at());
+    let committed = reading.check_state(replay.at());
+    for written in &mut history {
+        let id = LogId::new(written.entry.index, written.entry.term);
+        written.committed = reading.certainty(id);
+        if !replay.is_certain(id.index) {
+            (written.outcome, written.effect) = (None, format!("outcome unknown; perhaps {}", written.effect));
+        }
+    }
     if let Some(base) = replay.base().filter(|_| key.is_some()) {
         reading.check_replay(base);
     }
@@ -187,6 +198,7 @@ fn state(
         term: replay.at().term.0,
         snapshot: replay.base().map(|base| base.index.0),
         commit: source.newest_commit().0,
+        committed,
         keys: machine.map().len() as u64,
         items,
         history: key.map(|_| history),
@@ -232,7 +244,7 @@ fn print(context: &Context, state: &State, has_calls: bool) -> Result<(), Failur
                 Cell::known(entry.time.clone()),
                 Cell::known(written.author.as_ref()),
                 Cell::from(preview(&written.text, shorten)),
-                Cell::from(written.effect.clone()),
+                Cell::from(written.committed.mark(written.effect.clone())),
             ]);
         }
         return printer.table(&table);
@@ -258,7 +270,7 @@ fn difference(
     let later = at.map(|at| at.max(to));
     run_to(&mut replay, later, &mut |_, _| {}).map_err(failed)?;
     progress.finish();
-    reading.check_state(replay.at());
+    let committed = reading.check_state(replay.at());
     let at = at.unwrap_or(last(&replay));
     let (from, then) = if at <= to { (&first, replay.machine()) } else { (replay.machine(), &first) };
     let is_wanted = |change: &Change| {
@@ -277,7 +289,7 @@ fn difference(
     let view = |entry: &Entry| view(source, replay.machine(), entry);
     let changes = found.map(|change| ChangeView::new(change, &view)).collect::<Vec<_>>();
     let (node, path) = (source.node.clone(), source.path.display().to_string());
-    context.printer.document("raftctl.log-state-diff/v1", &object! { node, path, from: at, to, changes })?;
+    context.printer.document("raftctl.log-state-diff/v1", &object! { node, path, from: at, to, changes, committed })?;
     Ok(Exit::Done)
 }
 
@@ -333,6 +345,7 @@ impl Written {
             after: after.map(|after| view(source, machine, after)),
             entry,
             text: step.entry.text(false),
+            committed: Certainty::Unknown,
         }
     }
 }

@@ -11,7 +11,7 @@ use raftctl_storage::reader::DamageKind;
 use super::{conclude, name};
 use crate::Context;
 use crate::base::facts;
-use crate::targets::log_source::{sources, worst};
+use crate::targets::log_source::{print_warnings, sources, worst};
 use crate::terminal::output::{Cell, Table, object};
 use crate::terminal::progress::Progress;
 use crate::text::words::counted;
@@ -45,6 +45,8 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         );
         let (log, found) =
             verify(&source, &|bytes| progress.advance(bytes)).map_err(|error| walk_failure(&source, &error))?;
+        progress.finish();
+        print_warnings(context, &source);
         logs.push(log);
         recovering.push(source.is_recovering());
         damage.extend(found);

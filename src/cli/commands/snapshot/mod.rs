@@ -10,6 +10,7 @@ mod list;
 mod restore;
 mod save;
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::make::Backup;
@@ -24,9 +25,11 @@ use serde::Serialize;
 
 use self::archive::ArchiveView;
 use crate::Context;
+use crate::base::arguments::separator;
 use crate::base::facts;
 use crate::connection::archives::KeyArgs;
 use crate::connection::backup::{file_or_stdin, is_unverified, read_any, read_label};
+use crate::connection::requests::sums;
 use crate::terminal::output::{Cell, Table, object, printable};
 use crate::terminal::values::{self, ItemView};
 
@@ -69,6 +72,8 @@ pub enum Command {
 Examples:
   raftctl snapshot show backup.snap
   raftctl snapshot show backup.snap --items -o json
+  raftctl snapshot show backup.snap --sum
+  raftctl snapshot show backup.snap --sum --prefix user/
   raftctl snapshot show etcd-snapshot.db
   # on a server, with your own hosts and paths:
   raftctl snapshot show /mnt/backups --key-file backup.key")]
@@ -80,6 +85,18 @@ pub struct ShowArgs {
     /// List keys and values too
     #[arg(long)]
     pub items: bool,
+
+    /// Print the number and size of the keys for each prefix one level down, the largest first
+    #[arg(long, conflicts_with = "items")]
+    pub sum: bool,
+
+    /// With --sum: count only the keys with this prefix
+    #[arg(long, value_name = "PREFIX", requires = "sum", conflicts_with = "items")]
+    pub prefix: Option<OsString>,
+
+    /// With --sum: the character that ends a level [default: /]
+    #[arg(long, value_name = "CHARACTER", requires = "sum", conflicts_with = "items", value_parser = separator)]
+    pub separator: Option<u8>,
 
     #[command(flatten)]
     pub archive: KeyArgs,
@@ -216,8 +233,15 @@ fn show(context: &Context, arguments: &ShowArgs) -> Result<Exit, Failure> {
     let loaded = &backup.loaded;
     let snapshot = Snapshot { archive, ..Snapshot::new(arguments, &backup, label) };
     let printer = &context.printer;
+    let prefix = arguments.prefix.as_deref().unwrap_or_default().as_encoded_bytes();
+    let summed = arguments.sum.then(|| loaded.image.map().sums(prefix, arguments.separator.unwrap_or(b'/')));
     if !printer.is_table() {
-        printer.document("raftctl.snapshot/v1", &snapshot)?;
+        let document = object! {
+            #[serde(flatten)]
+            snapshot,
+            sums: summed.map(|(total, groups)| sums::view(&total, &groups, false)),
+        };
+        printer.document("raftctl.snapshot/v1", &document)?;
         return Ok(Exit::Done);
     }
     let members: Vec<&str> = snapshot.members.iter().map(|member| member.name.as_str()).collect();
@@ -247,6 +271,9 @@ fn show(context: &Context, arguments: &ShowArgs) -> Result<Exit, Failure> {
     let lines = lines.chain(snapshot.archive.iter().flat_map(ArchiveView::lines)).chain(facts);
     for (name, value) in lines.filter(|(name, _)| snapshot.archive.is_none() || !["saved", "file"].contains(name)) {
         printer.line(format_args!("{name:<15} {value}"))?;
+    }
+    if let Some((total, groups)) = &summed {
+        printer.table(&sums::table(context, total, groups, false))?;
     }
     let Some(items) = &snapshot.items else { return Ok(Exit::Done) };
     printer.table(&values::table(items, printer.stdout_is_terminal()))?;

@@ -5,7 +5,7 @@ pub mod earlier;
 pub mod get;
 pub mod leases;
 pub mod scan;
-mod sums;
+pub mod sums;
 pub mod watch;
 pub mod write;
 

@@ -70,7 +70,7 @@ pub struct Args {
     #[arg(long, conflicts_with_all = ["from", "to", "keys_only", "count", "sort", "reverse", "at", "puts"])]
     pub sum: bool,
     /// With --sum: the character that ends a level [default: /]
-    #[arg(long, value_name = "CHARACTER", requires = "sum", value_parser = super::sums::separator)]
+    #[arg(long, value_name = "CHARACTER", requires = "sum", value_parser = crate::base::arguments::separator)]
     pub separator: Option<u8>,
     /// Sort by key, revision (of the last change), created (revision), version or value [default: key]
     #[arg(long, value_name = "ORDER", value_parser = store::order)]

@@ -11,13 +11,6 @@ use crate::Context;
 use crate::connection::remote;
 use crate::terminal::output::{Cell, Table, object, printable};
 
-pub(super) fn separator(text: &str) -> Result<u8, String> {
-    match text.as_bytes() {
-        [byte] => Ok(*byte),
-        _ => Err("must be one ASCII character, such as / or :".to_owned()),
-    }
-}
-
 pub(super) async fn print(
     context: &Context,
     arguments: &Args,
@@ -35,27 +28,37 @@ pub(super) async fn print(
         return Err(remote::unexpected_answer("the scan"));
     };
     groups.truncate(arguments.limit.and_then(|limit| limit.try_into().ok()).unwrap_or(usize::MAX));
-    let more = groups.iter().map(|group| group.keys).sum::<u64>() < total.keys;
-
-    if !context.printer.is_table() {
-        let view = |group: &PrefixSum| {
-            let (mut texts, base64) = values::as_text(&[&group.prefix], arguments.base64);
-            object! { prefix: texts.pop(), keys: group.keys, size_bytes: group.bytes, base64 }
-        };
-        let (prefixes, at, node) = (groups.iter().map(view).collect::<Vec<_>>(), found.at.0, found.node);
-        let sums = object! { keys: total.keys, size_bytes: total.bytes, prefixes, more, at, node };
-        return context.printer.document("raftctl.sums/v1", &sums).map(|()| Exit::Done);
+    if context.printer.is_table() {
+        return context.printer.table(&table(context, &total, &groups, arguments.base64)).map(|()| Exit::Done);
     }
+    let sums =
+        object! { #[serde(flatten)] sums: view(&total, &groups, arguments.base64), at: found.at.0, node: found.node };
+    context.printer.document("raftctl.sums/v1", &sums).map(|()| Exit::Done)
+}
 
+pub fn view(total: &PrefixSum, groups: &[PrefixSum], base64: bool) -> impl serde::Serialize + use<> {
+    let view = |group: &PrefixSum| {
+        let (mut texts, base64) = values::as_text(&[&group.prefix], base64);
+        object! { prefix: texts.pop(), keys: group.keys, size_bytes: group.bytes, base64 }
+    };
+    let prefixes = groups.iter().map(view).collect::<Vec<_>>();
+    object! { keys: total.keys, size_bytes: total.bytes, prefixes, more: has_more(total, groups) }
+}
+
+pub fn table(context: &Context, total: &PrefixSum, groups: &[PrefixSum], base64: bool) -> Table {
     let mut table = Table::new(&["PREFIX", ">KEYS", ">BYTES"]);
     let row = |name: String, sum: &PrefixSum| [name, sum.keys.to_string(), sum.bytes.to_string()].map(Cell::from);
-    for group in &groups {
-        let name = match arguments.base64 {
+    for group in groups {
+        let name = match base64 {
             true => values::encode_base64(&group.prefix),
             false => printable(&group.prefix, context.printer.stdout_is_terminal()),
         };
         table.row(row(name, group));
     }
-    table.row(row(if more { "(total, with smaller ones)" } else { "(total)" }.to_owned(), &total));
-    context.printer.table(&table).map(|()| Exit::Done)
+    table.row(row(if has_more(total, groups) { "(total, with smaller ones)" } else { "(total)" }.to_owned(), total));
+    table
+}
+
+fn has_more(total: &PrefixSum, groups: &[PrefixSum]) -> bool {
+    groups.iter().map(|group| group.keys).sum::<u64>() < total.keys
 }
