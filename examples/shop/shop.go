@@ -143,7 +143,8 @@ func lock(client *clientv3.Client) *concurrency.Mutex {
 		log.Fatal("lost the lock")
 	}()
 	mutex := concurrency.NewMutex(session, "shop/lock")
-	for mutex.Lock(context.Background()) != nil {
+	// A node without a leader ends the wait, because it would not see the release.
+	for mutex.Lock(clientv3.WithRequireLeader(context.Background())) != nil {
 		time.Sleep(200 * time.Millisecond)
 	}
 	return mutex

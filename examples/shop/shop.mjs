@@ -3,7 +3,7 @@
 // docs/develop/nodejs.md says how to run it.
 //
 // The library's `watch` and `lease` are tied to one client, which cannot load a new certificate. So this program uses
-// their streams directly. A watch on a node that is cut off from the others can pause until that node is back.
+// their streams directly.
 
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -18,11 +18,21 @@ function readFiles() {
   return ["ca", "cert", "key"].map(name => readFileSync(`app/${name}.pem`));
 }
 
+// With this header, a node without a leader refuses requests, and ends watches.
+function requireLeader(call) {
+  call.metadata.set("hasleader", "true");
+  return call;
+}
+
 function connect([rootCertificate, certChain, privateKey]) {
   return new Etcd3({
     hosts: ENDPOINTS,
     credentials: { rootCertificate, certChain, privateKey },
-    grpcOptions: { "grpc.keepalive_time_ms": 10_000, "grpc.keepalive_timeout_ms": 5000 },
+    grpcOptions: {
+      "grpc.keepalive_time_ms": 10_000,
+      "grpc.keepalive_timeout_ms": 5000,
+      callInvocationTransformer: requireLeader,
+    },
     defaultCallOptions: call => (call.isStream ? {} : { deadline: Date.now() + 5000 }),
     // By default, the library repeats every failed request, even a write that may have been applied.
     faultHandling: { global: { execute: request => request() } },

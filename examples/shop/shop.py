@@ -29,6 +29,8 @@ def connect(host: str, port: int) -> Etcd3Client:
     files = {"ca_cert": "app/ca.pem", "cert_cert": "app/cert.pem", "cert_key": "app/key.pem"}
     client = etcd3gw.client(host, port, protocol="https", timeout=5, **files)
     client.session.trust_env = False  # Otherwise REQUESTS_CA_BUNDLE would replace the cluster's CA.
+    # With this header, a node without a leader refuses requests, and ends watches.
+    client.session.headers["Grpc-Metadata-Hasleader"] = "true"
     return client
 
 
@@ -71,7 +73,6 @@ def watch(revision: int) -> None:
         response = client.session.post(
             client.get_url("/watch"),
             json={"create_request": request},
-            headers={"Grpc-Metadata-Hasleader": "true"},  # A node without a leader ends the stream.
             timeout=(5, 45),  # A living node reports its progress every 30 seconds.
             stream=True,
         )

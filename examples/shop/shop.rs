@@ -7,8 +7,8 @@ use std::fs;
 use std::time::{Duration, Instant};
 
 use etcd_client::{
-    Certificate, Client, Compare, CompareOp, ConnectOptions, Identity, LockOptions, TlsOptions, Txn, TxnOp,
-    TxnOpResponse, WatchOptions,
+    Certificate, Client, Compare, CompareOp, ConnectOptions, GetOptions, Identity, PutOptions, SortOrder, SortTarget,
+    TlsOptions, Txn, TxnOp, TxnOpResponse, WatchOptions,
 };
 use tokio::io::{AsyncBufReadExt, BufReader, stdin};
 use tokio::time::{sleep, timeout};
@@ -134,22 +134,31 @@ async fn renew(cluster: &Cluster, lease: i64) -> Result<()> {
 }
 
 async fn work(cluster: &Cluster, lease: i64) -> Result<()> {
-    let lock = loop {
-        let options = LockOptions::new().with_lease(lease);
-        match until_renewal(async { Ok(cluster.client().await?.lock("shop/lock", Some(options)).await?) }).await {
-            Ok(Some(lock)) => break lock,
-            Ok(None) => {}
-            Err(error) => eprintln!("retrying: {error}"),
-        }
-        sleep(PAUSE).await;
-    };
+    let lock_key = lock(cluster, lease).await?;
     println!("locked");
     let mut lines = BufReader::new(stdin()).lines();
     while let Some(line) = lines.next_line().await? {
-        add(cluster, line.parse()?, lock.key()).await?;
+        add(cluster, line.parse()?, lock_key.as_bytes()).await?;
     }
-    cluster.retry(async |client| client.unlock(lock.key()).await).await?;
+    cluster.retry(async |client| client.delete(lock_key.as_str(), None).await).await?;
     Ok(())
+}
+
+/// Joins the queue below `shop/lock/`, and returns the own key once it is the oldest. The library's `lock` would keep
+/// waiting at a node that is cut off.
+async fn lock(cluster: &Cluster, lease: i64) -> Result<String> {
+    let key = format!("shop/lock/{lease:x}");
+    let put = TxnOp::put(key.as_str(), "", Some(PutOptions::new().with_lease(lease)));
+    let join = Txn::new().when([Compare::create_revision(key.as_str(), CompareOp::Equal, 0)]).and_then([put]);
+    cluster.retry(async |client| client.txn(join.clone()).await).await?;
+    let oldest = GetOptions::new().with_prefix().with_sort(SortTarget::Create, SortOrder::Ascend).with_limit(1);
+    loop {
+        let queue = cluster.retry(async |client| client.get("shop/lock/", Some(oldest.clone())).await).await?;
+        if queue.kvs().first().is_some_and(|holder| holder.key() == key.as_bytes()) {
+            return Ok(key);
+        }
+        sleep(Duration::from_secs(1)).await;
+    }
 }
 
 async fn add(cluster: &Cluster, amount: i64, lock_key: &[u8]) -> Result<()> {

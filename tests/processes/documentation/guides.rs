@@ -1,5 +1,5 @@
 //! The guides for Python, Go, Node.js and Rust. Each test runs the first program of a page with the page's command. It
-//! then runs the full program of `examples/shop/`, and kills leaders while it works.
+//! then runs the full program of `examples/shop/`, and kills or cuts off nodes while it works.
 //!
 //! The tests need no network, because `.ci/guides` has already run the install commands of each page.
 
@@ -10,7 +10,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 
-use crate::common::{Calendar, Home, Reader, TIMEOUT, free_address, is_given, wait_for, wait_until};
+use crate::common::{Calendar, Home, Reader, TIMEOUT, free_address, has_program, is_given, wait_for, wait_until};
 
 /// Folder in which `.ci/guides` installs the libraries.
 const INSTALLED: &str = "/opt/raftctl-beds/guides";
@@ -62,18 +62,9 @@ fn all_programs_survive_a_ca_rotation_two_renewals_and_a_failover() {
     let mut reader = reader_with_free_ports(&home);
     let Some(calendar) = Calendar::of(&mut reader) else { return };
     reader.follow(SET_UP, &["## 1."]);
-    let mut programs = Vec::new();
-    for language in LANGUAGES {
-        let folder = home.0.path().join(".work").join(language);
-        fs::create_dir(&folder).unwrap();
-        let mut author = Reader::new(Command::new("bash"), &folder);
-        let Some(project) = Project::save(language, &mut author) else { return };
-        let own_keys = ("shop/".to_owned(), format!("{language}/"));
-        project.save_full_program(&[reader.replacements.as_slice(), &[own_keys]].concat());
-        reader.ok(&format!("raftctl config set 'clients.{language}={{role: client, prefixes: [{language}/]}}'"));
-        reader.ok(&format!("raftctl cert issue --name {language} --out {language}/app --days 20"));
-        programs.push(project.start(&home, language));
-    }
+    let ports = reader.replacements.clone();
+    let Some(projects) = Project::save_all(&home, &mut reader, &ports) else { return };
+    let mut programs: Vec<_> = projects.iter().map(|project| project.start(&home, "holder")).collect();
     programs.iter().for_each(|program| program.expect("locked"));
     let mut stock = 0;
     let mut all_work = || {
@@ -98,6 +89,68 @@ fn all_programs_survive_a_ca_rotation_two_renewals_and_a_failover() {
     all_work();
 }
 
+/// The programs reach the nodes through forwarded ports. Only that of n3 is open at first, so all streams begin there.
+#[test]
+#[ignore = "thorough"]
+fn all_programs_survive_a_partition_of_their_node() {
+    if !has_program("socat") {
+        return;
+    }
+    let home = Home::new();
+    let mut reader = reader_with_free_ports(&home);
+    reader.follow(SET_UP, &["## 1."]);
+    let forwarded = free_ports();
+    let Some(projects) = Project::save_all(&home, &mut reader, &forwarded) else { return };
+    let mut open_port = |node: usize| {
+        let (from, to) = (&forwarded[node].1, &reader.replacements[node].1);
+        reader.ok(&format!("(socat TCP-LISTEN:{from},bind=127.0.0.1,fork,reuseaddr TCP:127.0.0.1:{to} &>/dev/null &)"));
+    };
+    let start_all = |name| projects.iter().map(|project| project.start(&home, name)).collect::<Vec<_>>();
+    let queues = || LANGUAGES.map(|language| wait_for_queue(&home, &format!("{language}/lock/"), 2));
+    open_port(2);
+    let mut holders = start_all("holder");
+    holders.iter().for_each(|holder| holder.expect("locked"));
+    let mut waiters = start_all("waiter");
+    let before = queues();
+    let mut all_see = |line: &str| {
+        holders.iter_mut().for_each(|holder| holder.add_ones(1));
+        holders.iter().chain(&waiters).for_each(|program| program.expect(line));
+    };
+    all_see("watched: 1");
+    open_port(0);
+    open_port(1);
+
+    // A new leader would extend the leases by itself.
+    make_leader(&home, "n1");
+    home.ok(&["cluster", "isolate", "n3"]);
+    wait_for_renewals(&home, &before.concat());
+    all_see("watched: 2");
+    assert!(queues().iter().zip(&before).all(|(now, before)| now[0] == before[0]), "each lock has kept its holder");
+    for (holder, waiter) in holders.iter_mut().zip(&mut waiters) {
+        drop(holder.process.stdin.take());
+        assert!(holder.has_succeeded(), "{}", holder.errors());
+        waiter.expect("locked");
+        waiter.add_ones(1);
+        waiter.expect("watched: 3");
+    }
+    assert_ne!(home.run(&["get", "go/stock", "--node", "n3", "--timeout", "1s"]).exit, 0, "n3 is still cut off");
+}
+
+/// Waits until the time left of each lock key's lease has risen.
+fn wait_for_renewals(home: &Home, keys: &[String]) {
+    let id = |key: &String| format!("{:0>16}", key.rsplit('/').next().unwrap());
+    let mut unrenewed: Vec<_> = keys.iter().map(|key| (id(key), u64::MAX)).collect();
+    wait_until("all leases are renewed", || {
+        let listed = home.json(&["leases", "list"]);
+        unrenewed.retain_mut(|(id, earlier_ms)| {
+            let lease = listed["leases"].as_array().unwrap().iter().find(|lease| lease["lease"] == *id);
+            let left_ms = lease.expect("no lease expires")["left_ms"].as_u64().unwrap();
+            left_ms <= std::mem::replace(earlier_ms, left_ms)
+        });
+        unrenewed.is_empty()
+    });
+}
+
 fn check(language: &str) {
     let Some(mut guide) = Guide::follow(language) else { return };
     let mut first = guide.start("first");
@@ -109,7 +162,7 @@ fn check(language: &str) {
     // Each node dies once, so the node that serves the watch and the lease is among them.
     let mut stock = 0;
     for node in ["n1", "n2", "n3"] {
-        guide.make_leader(node);
+        make_leader(&guide.home, node);
         first.add_ones(WRITES_PER_KILL);
         first.expect(&format!("watched: {}", stock + 1));
         guide.home.ok(&["cluster", "kill", node]);
@@ -151,10 +204,29 @@ fn check(language: &str) {
 
 fn reader_with_free_ports(home: &Home) -> Reader {
     let mut reader = home.reader();
-    for shown in SHOWN_PORTS {
-        reader.replacements.push((shown.to_owned(), free_address().replace("127.0.0.1:", "")));
-    }
+    reader.replacements.extend(free_ports());
     reader
+}
+
+/// A free port for each port that the pages show.
+fn free_ports() -> [(String, String); 3] {
+    SHOWN_PORTS.map(|shown| (shown.to_owned(), free_address().replace("127.0.0.1:", "")))
+}
+
+/// The keys of a lock's holder and its waiters, in this order.
+fn wait_for_queue(home: &Home, prefix: &str, length: usize) -> Vec<String> {
+    wait_for(&format!("{prefix} has {length} keys"), || {
+        let scanned = home.ok(&["scan", prefix, "--sort", "created"]).stdout;
+        let keys: Vec<String> = scanned.lines().filter_map(|line| line.split('\t').next()).map(str::to_owned).collect();
+        (keys.len() == length).then_some(keys)
+    })
+}
+
+fn make_leader(home: &Home, node: &str) {
+    wait_until(&format!("{node} leads"), || {
+        home.run(&["leader", "transfer", "--to", node]);
+        home.ok(&["leader"]).stdout.trim_end() == node
+    });
 }
 
 /// A folder with the library and the program of a page.
@@ -169,6 +241,22 @@ struct Project {
 }
 
 impl Project {
+    /// The full program of each language, with its own identity and keys.
+    fn save_all(home: &Home, admin: &mut Reader, ports: &[(String, String)]) -> Option<Vec<Project>> {
+        let mut projects = Vec::new();
+        for language in LANGUAGES {
+            let folder = home.0.path().join(".work").join(language);
+            fs::create_dir(&folder).unwrap();
+            let project = Project::save(language, &mut Reader::new(Command::new("bash"), &folder))?;
+            let own_keys = ("shop/".to_owned(), format!("{language}/"));
+            project.save_full_program(&[ports, &[own_keys]].concat());
+            admin.ok(&format!("raftctl config set 'clients.{language}={{role: client, prefixes: [{language}/]}}'"));
+            admin.ok(&format!("raftctl cert issue --name {language} --out {language}/app --days 20"));
+            projects.push(project);
+        }
+        Some(projects)
+    }
+
     fn save(language: &str, reader: &mut Reader) -> Option<Project> {
         let page = format!("docs/develop/{language}.md");
         let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(&page)).expect("the page exists");
@@ -241,20 +329,14 @@ impl Guide {
         self.project.start(&self.home, name)
     }
 
-    /// The keys of the lock's holder and its waiters, in this order.
     fn wait_for_queue(&self, length: usize) -> Vec<String> {
-        wait_for(&format!("the lock has {length} keys"), || {
-            let scanned = self.home.ok(&["scan", "shop/lock/", "--sort", "created"]).stdout;
-            let keys: Vec<String> =
-                scanned.lines().filter_map(|line| line.split('\t').next()).map(str::to_owned).collect();
-            (keys.len() == length).then_some(keys)
-        })
+        wait_for_queue(&self.home, "shop/lock/", length)
     }
 
     /// Lets the next write take effect without an answer, which a kill at a random moment seldom does.
     fn lose_the_answer(&self, write: impl FnOnce()) {
         let durable = || self.home.json(&["status"])["members"][0]["durable"].as_u64();
-        self.make_leader("n1");
+        make_leader(&self.home, "n1");
         self.home.ok(&["cluster", "fault", "n2", "n3", "--slow-disk", "2s"]);
         let before = wait_for("n1 answers", durable);
         write();
@@ -263,13 +345,6 @@ impl Guide {
         // n1 votes for no node that lacks the write, so the next leader commits it.
         self.home.ok(&["cluster", "start", "n1", "n2"]);
         self.home.ok(&["cluster", "start", "n3"]);
-    }
-
-    fn make_leader(&self, node: &str) {
-        wait_until(&format!("{node} leads"), || {
-            self.home.run(&["leader", "transfer", "--to", node]);
-            self.home.ok(&["leader"]).stdout.trim_end() == node
-        });
     }
 }
 
