@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 from typing import BinaryIO
@@ -69,9 +70,16 @@ def throttled() -> Iterator[None]:
 
 def write_backlog(seconds: int) -> None:
     """Writes as much as the slow link carries in this time."""
-    connection = Connection()
-    for number in range(seconds * 5):
-        connection.put(f"backlog/{number}", os.urandom(SLOW_LINK_BYTES_PER_SECOND // 5))
+    writers = 5
+
+    def write(writer: int) -> None:
+        connection = Connection()
+        for number in range(seconds):
+            connection.put(f"backlog/{writer}/{number}", os.urandom(SLOW_LINK_BYTES_PER_SECOND // writers))
+
+    # On a busy machine, a single writer is hardly faster than the link.
+    with ThreadPoolExecutor(writers) as pool:
+        list(pool.map(write, range(writers)))
 
 
 @contextlib.contextmanager
