@@ -24,8 +24,9 @@ def missed_aims(row: str, result: Result, is_generous: bool) -> Iterator[str]:
         yield f"Go lost {sum(go['lease5_lost'])} of {len(go['lease5_lost'])} leases of 5 s"
     if row.endswith(("cut-off", "frozen-disk")):
         limit = GENEROUS_PAUSE_SECONDS_MAX if is_generous else PAUSE_SECONDS_MAX
-        if percentile_95(go["pause"]) >= limit:
-            yield f"Go paused for {percentile_95(go['pause'])} s, which is not below {limit} s"
+        # Calls have no such aim, because a put that the node has already submitted waits for its deadline.
+        if percentile_95(go["watch_pause"]) >= limit:
+            yield f"Go's watches paused for {percentile_95(go['watch_pause'])} s, which is not below {limit} s"
     # The retry text is undocumented, so only the real library shows that it works.
     if row.endswith("cut-off") and not any(go["repeats"]):
         yield "Go repeated no put after the retry text"
@@ -52,5 +53,4 @@ def figures_that_must_be_zero(row: str, name: str, cell: Cell) -> Iterator[str]:
 def movable_go_clients(result: Result) -> Cell:
     """The Go clients that have another node to go to."""
     three, balancer = result["cells"]["go/three"], result["cells"]["go/balancer"]
-    both = {figure: three[figure] + balancer[figure] for figure in three}
-    return both | {"pause": [max(pauses) for pauses in zip(both["call_pause"], both["watch_pause"], strict=True)]}
+    return {figure: three[figure] + balancer[figure] for figure in three}

@@ -14,13 +14,16 @@ use raftctl_observe::{Level, Log};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 
+use crate::grpc::time_allowed;
 use crate::streams::Stream;
 
 /// Shortest life of a refused call. Go's client makes 100 attempts, which must outlast an election.
 const REFUSAL_DELAY: Duration = Duration::from_millis(100);
 
-/// Time for which a submitted write outlasts an obstacle, because a slow election may still decide it.
-const OUTCOME_WAIT: Duration = Duration::from_secs(1);
+/// Without a leader, that delay grows to this part of the outage, up to a limit. A call with a long deadline then outlasts
+/// a minute, which is the default TTL of Go's sessions.
+const OUTAGE_PART: u32 = 10;
+const REFUSAL_DELAY_MAX: Duration = Duration::from_secs(1);
 
 /// Time for which a load balancer may still choose this node, and the shortest life of a connection meanwhile.
 const BALANCER_DELAY: Duration = Duration::from_secs(4);
@@ -30,23 +33,35 @@ const EARLY_LIFE_MIN: Duration = Duration::from_millis(250);
 /// their handshakes must not keep the node from recovering.
 const LIFE_MIN: Duration = Duration::from_secs(5);
 
-/// The errors with which a client can cope, according to the headers of its call.
+/// What a client can cope with, according to the headers of its call.
 #[derive(Clone, Copy)]
 pub struct Tolerated {
     pub no_leader: bool,
     /// Whether it repeats the call after `Failure::RETRY`.
     pub retry: bool,
+    /// Whether its deadline lies beyond the end of 100 quick attempts.
+    pub long_wait: bool,
+    /// Whether it can open a stream at a node that answers no reads. With a password, it must first log in again.
+    pub reopening: bool,
 }
 
 impl Tolerated {
+    pub const NOTHING: Tolerated = Tolerated { no_leader: false, retry: false, long_wait: false, reopening: false };
+
     pub fn by_grpc(headers: &HeaderMap) -> Tolerated {
-        // Only etcd's Go client sends its API version. etcd's gRPC proxy uses that client.
-        Tolerated { no_leader: is_set(headers, "hasleader"), retry: headers.contains_key("client-api-version") }
+        // Only etcd's Go client sends its API version.
+        let retry = headers.contains_key("client-api-version");
+        Tolerated {
+            no_leader: is_set(headers, "hasleader"),
+            retry,
+            long_wait: retry && time_allowed(headers, Duration::MAX) > REFUSAL_DELAY * 100,
+            reopening: retry && !headers.contains_key("token"),
+        }
     }
 
     /// etcd's gateway passes headers with this prefix on to gRPC.
     pub fn by_json(headers: &HeaderMap) -> Tolerated {
-        Tolerated { no_leader: is_set(headers, "grpc-metadata-hasleader"), retry: false }
+        Tolerated { no_leader: is_set(headers, "grpc-metadata-hasleader"), ..Tolerated::NOTHING }
     }
 }
 
@@ -56,21 +71,12 @@ fn is_set(headers: &HeaderMap, name: &str) -> bool {
 
 /// Decides whether a call is refused or carried out. Only the first of the two gets the token.
 #[derive(Default)]
-pub struct RetryToken {
-    is_taken: AtomicBool,
-    is_for_write: AtomicBool,
-}
+pub struct RetryToken(AtomicBool);
 
 impl RetryToken {
     /// Returns whether it was still there. A refusal drops its call at once, so the call need not look at the result.
     pub fn take(&self) -> bool {
-        !self.is_taken.swap(true, Ordering::Relaxed)
-    }
-
-    /// Takes it for a write whose outcome the call then awaits.
-    pub fn take_for_write(&self) {
-        self.take();
-        self.is_for_write.store(true, Ordering::Relaxed);
+        !self.0.swap(true, Ordering::Relaxed)
     }
 }
 
@@ -117,6 +123,10 @@ impl Draining {
         now
     }
 
+    fn obstacle_age(&self) -> Duration {
+        self.obstacle_since.lock().unwrap_or_else(PoisonError::into_inner).elapsed()
+    }
+
     pub async fn until(&self, holds: impl Fn(&Condition) -> bool) {
         let mut changes = self.changes.subscribe();
         // The node may have recovered since the last look.
@@ -139,7 +149,7 @@ impl Draining {
     /// Completes when a connection that has just had its first HTTP/2 request must get GOAWAY.
     pub async fn until_goaway(&self) {
         let began = Instant::now();
-        let is_new = || self.obstacle_since.lock().unwrap_or_else(PoisonError::into_inner).elapsed() < BALANCER_DELAY;
+        let is_new = || self.obstacle_age() < BALANCER_DELAY;
         tokio::select! {
             () = self.until_after(began + EARLY_LIFE_MIN, |now| now.obstacle.is_some() && is_new()) => {}
             () = self.until_after(began + LIFE_MIN, Condition::sends_clients_away) => {}
@@ -158,7 +168,7 @@ impl Draining {
     ) -> Result<T, Failure> {
         // Boxed, so that the calls of other clients stay small.
         match tolerated {
-            Tolerated { retry: true, .. } => Box::pin(self.or_retry(token, call)).await,
+            Tolerated { retry: true, .. } => Box::pin(self.or_retry(tolerated, token, call)).await,
             Tolerated { no_leader: true, .. } => Box::pin(self.or_no_leader(token, call)).await,
             _ => call.await,
         }
@@ -182,18 +192,19 @@ impl Draining {
 
     async fn or_retry<T>(
         &self,
+        tolerated: Tolerated,
         token: &RetryToken,
         call: impl Future<Output = Result<T, Failure>>,
     ) -> Result<T, Failure> {
-        let earliest = Instant::now() + REFUSAL_DELAY;
+        let began = Instant::now();
+        let earliest = began + REFUSAL_DELAY;
         let refusal = async {
             self.until_after(earliest, |now| now.obstacle.is_some()).await;
-            if token.take() {
-                return Some(Failure::RETRY);
+            if tolerated.long_wait && self.now().is_leaderless {
+                let delay = REFUSAL_DELAY_MAX.min(self.obstacle_age() / OUTAGE_PART);
+                self.until_after(began + delay, |now| now.obstacle.is_some()).await;
             }
-            // Otherwise the client would wait until its deadline, instead of going on at another node.
-            self.until_after(Instant::now() + OUTCOME_WAIT, |now| now.stops_writes).await;
-            token.is_for_write.load(Ordering::Relaxed).then_some(Failure::TIMED_OUT)
+            token.take()
         };
         tokio::select! {
             biased;
@@ -205,7 +216,7 @@ impl Draining {
                 }
                 result => result,
             },
-            Some(failure) = refusal => Err(failure),
+            true = refusal => Err(Failure::RETRY),
         }
     }
 
@@ -233,7 +244,7 @@ impl Draining {
             }
         };
         // Renewals may still pass, but are safer at a healthy node. A client that comes back has no other one, and stays.
-        let moves_once = tolerated.retry && stream == Stream::KeepAlive && self.now().obstacle.is_none();
+        let moves_once = tolerated.reopening && stream == Stream::KeepAlive && self.now().obstacle.is_none();
         let is_movable = tolerated.retry && stream == Stream::Watch;
         tokio::select! {
             biased;
@@ -273,9 +284,9 @@ mod tests {
 
     use super::*;
 
-    const GO: Tolerated = Tolerated { no_leader: false, retry: true };
-    const OTHER: Tolerated = Tolerated { no_leader: false, retry: false };
-    const STRICT: Tolerated = Tolerated { no_leader: true, retry: false };
+    const GO: Tolerated = Tolerated { retry: true, ..OTHER };
+    const OTHER: Tolerated = Tolerated::NOTHING;
+    const STRICT: Tolerated = Tolerated { no_leader: true, ..OTHER };
 
     fn cut_off() -> Condition {
         Condition { obstacle: Some(Obstacle::NoLeader), stops_writes: true, ..Condition::default() }
@@ -301,13 +312,14 @@ mod tests {
     async fn a_call_is_refused_after_a_delay_and_never_after_it_has_taken_its_token() {
         let draining = Draining::new(cut_off);
         let began = Instant::now();
-        assert_eq!(draining.or_retry::<()>(&RetryToken::default(), pending()).await, Err(Failure::RETRY));
+        assert_eq!(draining.or_retry::<()>(GO, &RetryToken::default(), pending()).await, Err(Failure::RETRY));
         assert!(began.elapsed() >= REFUSAL_DELAY);
         let token = RetryToken::default();
         token.take();
-        timeout(REFUSAL_DELAY * 2, draining.or_retry::<()>(&token, pending())).await.expect_err("it is held");
-        assert_eq!(draining.or_retry::<()>(&token, async { Err(Failure::NO_LEADER) }).await, Err(Failure::NO_LEADER));
-        token.take_for_write();
-        assert_eq!(draining.or_retry::<()>(&token, pending()).await, Err(Failure::TIMED_OUT));
+        timeout(REFUSAL_DELAY * 2, draining.or_retry::<()>(GO, &token, pending())).await.expect_err("it is held");
+        assert_eq!(
+            draining.or_retry::<()>(GO, &token, async { Err(Failure::NO_LEADER) }).await,
+            Err(Failure::NO_LEADER)
+        );
     }
 }

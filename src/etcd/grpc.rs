@@ -226,7 +226,7 @@ fn prefix(length: usize) -> BytesMut {
 }
 
 /// Reads `grpc-timeout`: a number of at most eight digits and a unit.
-fn time_allowed(headers: &HeaderMap, time_max: Duration) -> Duration {
+pub fn time_allowed(headers: &HeaderMap, time_max: Duration) -> Duration {
     let requested = headers.get("grpc-timeout").and_then(|value| value.to_str().ok()).and_then(|text| {
         let (number, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
         let number: u32 = number.parse().ok()?;

@@ -2,13 +2,15 @@
 //! do only that, and never the event loop.
 
 use core::num::NonZero;
-use std::sync::Arc;
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bcrypt::{HashParts, Version};
 use raftctl_etcd_protocol::Failure;
 use raftctl_system::threads::Threads;
+use ring::digest::{SHA256, digest};
 use tokio::sync::Semaphore;
 
 /// Strength of the hashes, as in etcd: each step doubles the time.
@@ -22,6 +24,9 @@ const PROCESSORS_PART: usize = 2;
 
 /// Threads for passwords. On most machines, `PROCESSORS_PART` is the lower limit.
 static THREADS: Threads = Threads::new("passwords", 64).reused();
+
+/// Maximum number of right passwords that a node remembers.
+const VERIFIED_MAX: usize = 4_096;
 
 /// Text in place of the hash for a user whose password was taken away. No password matches it.
 const LOCKED: &[u8] = b"*";
@@ -39,12 +44,15 @@ pub fn given_hash(text: &str) -> Result<Vec<u8>, Failure> {
 #[derive(Clone)]
 pub struct Passwords {
     places: Arc<Semaphore>,
+    /// Digests of right passwords, each salted with its hash. Go's client logs in for each new stream, and the leases of
+    /// clients that leave a node together would expire while they wait for bcrypt.
+    verified: Arc<Mutex<BTreeSet<Vec<u8>>>>,
 }
 
 impl Passwords {
     pub fn new() -> Passwords {
         let processors = std::thread::available_parallelism().map_or(1, NonZero::get);
-        Passwords { places: Arc::new(Semaphore::new((processors / PROCESSORS_PART).max(1))) }
+        Passwords { places: Arc::new(Semaphore::new((processors / PROCESSORS_PART).max(1))), verified: Arc::default() }
     }
 
     /// The hash of a password, as etcd stores it.
@@ -63,6 +71,24 @@ impl Passwords {
     /// # Errors
     /// The node is stopping.
     pub async fn is_right(&self, password: String, hash: Option<Vec<u8>>) -> Result<bool, Failure> {
+        let salt = digest(&SHA256, hash.as_deref().unwrap_or_default());
+        let attempt = digest(&SHA256, &[salt.as_ref(), password.as_bytes()].concat()).as_ref().to_vec();
+        let verified = || self.verified.lock().unwrap_or_else(PoisonError::into_inner);
+        if verified().contains(&attempt) {
+            return Ok(true);
+        }
+        let is_right = self.verify(password, hash).await?;
+        if is_right {
+            let mut verified = verified();
+            if verified.len() == VERIFIED_MAX {
+                verified.clear();
+            }
+            verified.insert(attempt);
+        }
+        Ok(is_right)
+    }
+
+    async fn verify(&self, password: String, hash: Option<Vec<u8>>) -> Result<bool, Failure> {
         self.run(move || {
             let known = hash.as_deref().and_then(|hash| core::str::from_utf8(hash).ok());
             match known.filter(|hash| hash.parse().is_ok_and(|parts: HashParts| parts.get_cost() <= COST_MAX)) {
@@ -92,6 +118,19 @@ mod tests {
     use super::*;
 
     /// Attack: a stranger guesses passwords, or sends thousands of them.
+    #[tokio::test]
+    async fn only_a_right_password_with_the_same_hash_skips_the_slow_check() {
+        use futures_util::FutureExt as _;
+        let passwords = Passwords::new();
+        let hash = |password| Some(bcrypt::hash(password, 4).unwrap().into_bytes());
+        let (present, changed) = (hash("right"), hash("other"));
+        let check = |password: &str, hash: &Option<Vec<u8>>| passwords.is_right(password.to_owned(), hash.clone());
+        assert_eq!([check("right", &present).await, check("wrong", &present).await], [Ok(true), Ok(false)]);
+        passwords.places.forget_permits(usize::MAX);
+        let again = [check("right", &present), check("wrong", &present), check("right", &changed)];
+        assert_eq!(again.map(|check| check.now_or_never()), [Some(Ok(true)), None, None]);
+    }
+
     #[tokio::test]
     async fn a_password_matches_only_its_own_hash_and_never_a_missing_one() {
         let passwords = Passwords::new();

@@ -37,9 +37,10 @@ impl Reads {
         self.written.fetch_max(revision.0, Ordering::Relaxed);
     }
 
-    /// The highest revision of a write that this node has acknowledged to a client.
-    pub fn written(&self) -> Index {
-        Index(self.written.load(Ordering::Relaxed))
+    /// The highest revision of a write that this node has acknowledged to a client. Reads wait for it, except at a node
+    /// that has lagged for so long that they would wait in vain.
+    pub fn awaited(&self) -> Index {
+        Index(if self.turn.condition.get().is_ready() { self.written.load(Ordering::Relaxed) } else { 0 })
     }
 
     /// As `note_written`, for a change of users.
@@ -66,9 +67,7 @@ impl Reads {
         F: Future<Output = Result<View<T>, StateQueryError>>,
     {
         if is_serializable {
-            // A node that applies nothing would wait in vain.
-            let written = if self.turn.condition.get().obstacle.is_some() { Index(0) } else { self.written() };
-            return match timeout(OWN_WRITE_WAIT_MAX, read(Consistency::Stale, written)).await {
+            return match timeout(OWN_WRITE_WAIT_MAX, read(Consistency::Stale, self.awaited())).await {
                 Ok(Ok(view)) => Ok(view),
                 _ => read(Consistency::Stale, Index(0)).await.map_err(failure),
             };

@@ -514,7 +514,7 @@ impl Service {
             }
             let turn = timeout_at(call.deadline, call.login.turn(Work::write(command.len())));
             let pass = turn.await.map_err(|_| Failure::TOO_MANY)?;
-            call.retry_token.into_iter().for_each(RetryToken::take_for_write);
+            call.keep();
             let written = self.writes.write(command.freeze(), call.login, pass, call.deadline.into_std()).await?;
             self.reads.note_written(written.revision);
             match refused_user(&written.outcome) {
@@ -608,11 +608,6 @@ impl Service {
             self.limits.note(EtcdLimit::Calls);
             Failure::TOO_MANY
         })
-    }
-
-    /// The highest revision of a write that this node has acknowledged to a client.
-    pub fn written(&self) -> Index {
-        self.reads.written()
     }
 
     /// The header of an answer. Its term never falls, because some clients leave a member whose term falls.

@@ -281,7 +281,7 @@ impl<'a> OpenStream<'a> {
         let watches = &self.service.watches;
         let needed = match &ask {
             // Writes that this node has acknowledged before are not reported to a new watch.
-            StreamRequest::Create(_) => Some(self.service.written()),
+            StreamRequest::Create(_) => Some(self.service.reads.awaited()),
             StreamRequest::Progress => {
                 let now = watches.turn.position(Consistency::Linearizable, Index(0));
                 timeout(OWN_WRITE_WAIT_MAX, now).await.ok().and_then(Result::ok).map(|view| view.at)

@@ -65,9 +65,10 @@ pub(crate) fn name_entry_on_panic(dir: &Path, log: &Arc<Log>, echo: bool) {
     let log = Arc::downgrade(log);
     let usual = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
-        file_thread::flush();
         usual(panic);
-        let Some((index, log)) = raftctl_replica::applying::entry().zip(log.upgrade()) else { return };
+        let Some((index, log)) = raftctl_replica::applying::entry().zip(log.upgrade()) else {
+            return file_thread::flush();
+        };
         let entry = note_entry(&dir, index, &panic.to_string(), &log);
         let what = entry.message("this node");
         log.problem(Level::Error, Code::FatalEntry.as_str(), &format!("{what}: {}", entry.cause));

@@ -3,13 +3,14 @@
 
 use std::sync::LazyLock;
 use std::sync::mpsc::{SyncSender, sync_channel};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Maximum number of writes that wait for the disk.
 const JOBS_MAX: usize = 4_096;
 
 /// Longest time for which a process that ends waits for its last lines.
-const FLUSH_TIME_MAX: Duration = Duration::from_secs(5);
+const FLUSH_TIME_MAX: Duration = Duration::from_secs(2);
+const FLUSH_RETRY_AFTER: Duration = Duration::from_millis(10);
 
 type Job = Box<dyn FnOnce() + Send>;
 
@@ -31,8 +32,14 @@ pub fn submit(job: impl FnOnce() + Send + 'static) -> bool {
 
 /// Waits for the jobs so far. Call this before the process ends.
 pub fn flush() {
-    let (pending, done) = sync_channel::<()>(0);
-    submit(move || drop(pending));
-    // If the disk does not answer, there is no place to report that.
-    let _ = done.recv_timeout(FLUSH_TIME_MAX);
+    let began = Instant::now();
+    // If the disk does not answer in time, there is no place to report that.
+    while let Some(left) = FLUSH_TIME_MAX.checked_sub(began.elapsed()) {
+        let (pending, done) = sync_channel::<()>(0);
+        if submit(move || drop(pending)) {
+            let _ = done.recv_timeout(left);
+            return;
+        }
+        std::thread::sleep(FLUSH_RETRY_AFTER);
+    }
 }

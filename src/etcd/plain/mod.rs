@@ -333,7 +333,7 @@ impl KeyRequest<'_> {
         let seen = seen.transpose()?;
         // A browser reconnects after a stream that ends, but never after an error.
         let no_leader = self.headers.get(ACCEPT).is_none_or(|kind| kind != "text/event-stream");
-        self.service.draining.check_leader(Tolerated { no_leader, retry: false })?;
+        self.service.draining.check_leader(Tolerated { no_leader, ..Tolerated::NOTHING })?;
         permit_read(self.service.position(true).await?.users.as_ref(), &self.login, &keys)?;
         events::begin(self.service, self.login.clone(), keys, seen.map(|seen| seen.saturating_add(1)).or(from)).await
     }

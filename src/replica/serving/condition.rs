@@ -9,7 +9,7 @@ use core::time::Duration;
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::codec::PeerMessage;
-use raftctl_raft::Time;
+use raftctl_raft::{Term, Time};
 
 use super::freshness::{Freshness, election_timeout};
 use crate::Replica;
@@ -19,6 +19,9 @@ const TOLERANCE_MIN: Duration = Duration::from_secs(1);
 
 /// A node that waits for entries gets this many times as long, because one append can take seconds on a slow link.
 const PROGRESS_FACTOR: u32 = 3;
+
+/// Further time for the disk of the only member, whose clients have nowhere to go.
+const ONLY_DISK_GRACE: Duration = Duration::from_secs(10);
 
 /// Further time after which an obstacle is more than an election.
 const LASTING_AFTER: Duration = Duration::from_secs(2);
@@ -156,6 +159,8 @@ impl Observations {
 pub struct Monitor {
     freshness: Freshness,
     applied: u64,
+    /// The term of the last leader, until an election has begun after it.
+    led_term: Option<Term>,
     observations: Option<Observations>,
 }
 
@@ -172,15 +177,19 @@ impl Monitor {
         let before = self.observations.unwrap_or(Observations { contact_at: now, ..Observations::default() });
         let since = |holds: bool, earlier: Option<Time>| holds.then(|| earlier.unwrap_or(now));
         let has_leader = core.recent_leader(now).is_some();
+        self.led_term = has_leader.then(|| core.term()).or(self.led_term);
         let contact = match core.quorum_contact() {
             Some(at) => Some(at.min(now)),
             // A new leader sends an entry before its first heartbeat.
             None if has_leader && before.leaderless_since.is_some() => Some(now),
+            // A majority has granted pre-votes, so a leader is near. Clients that connect again would only delay it.
+            None if self.led_term.take_if(|term| *term < core.term()).is_some() => Some(now),
             None => freshness.heartbeat_at(),
         };
         let has_advanced = core::mem::replace(&mut self.applied, replica.machine().applied()) != self.applied;
         // All nodes need long for a large entry, so no other node would serve better.
         let lag = freshness.lagging_since().filter(|_| !replica.is_waiting_for_long_job()).map(|at| now.since(at));
+        let disk_grace = if core.config().members.len() == 1 { ONLY_DISK_GRACE } else { Duration::ZERO };
         let forwards_until = freshness.forwards_until(replica);
         let lacks_rights = freshness.lacks_rights() && forwards_until == before.forwards_until;
         *self.observations.insert(Observations {
@@ -189,7 +198,7 @@ impl Monitor {
             contact_at: before.contact_at.max(contact.unwrap_or_default()),
             leaderless_since: since(!has_leader, before.leaderless_since),
             damaged_since: since(refuses_reads, before.damaged_since),
-            disk_busy_since: core.disk_busy_since(),
+            disk_busy_since: core.disk_busy_since().map(|since| since + disk_grace),
             old_rights_since: since(lacks_rights, before.old_rights_since),
             stuck_since: since(lag.is_some() && !has_advanced, before.stuck_since),
             old_state_since: since(lag > Some(LAG_MAX), before.old_state_since),

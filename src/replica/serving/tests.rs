@@ -312,6 +312,16 @@ fn a_leader_whose_disk_freezes_holds_no_request() {
 }
 
 #[test]
+fn the_only_member_tolerates_a_slow_disk_but_reports_a_frozen_one() {
+    let (mut model, only, _) = Model::of(1);
+    model.world.node(only).is_disk_slow = true;
+    model.run(10_000);
+    model.assert_all_serve();
+    model.run(4_000);
+    assert!(model.condition(only).problem("n1").is_some_and(|problem| problem.message.contains("disk")));
+}
+
+#[test]
 fn nodes_stay_ready_if_all_disks_are_full() {
     let (mut model, ..) = Model::of(3);
     (1..=3).for_each(|id| model.world.step(id, Input::DiskLow(true)));
