@@ -117,7 +117,6 @@ impl Passwords {
 mod tests {
     use super::*;
 
-    /// Attack: a stranger guesses passwords, or sends thousands of them.
     #[tokio::test]
     async fn only_a_right_password_with_the_same_hash_skips_the_slow_check() {
         use futures_util::FutureExt as _;
@@ -131,6 +130,7 @@ mod tests {
         assert_eq!(again.map(|check| check.now_or_never()), [Some(Ok(true)), None, None]);
     }
 
+    /// Attack: a stranger guesses passwords, or sends thousands of them.
     #[tokio::test]
     async fn a_password_matches_only_its_own_hash_and_never_a_missing_one() {
         let passwords = Passwords::new();

@@ -297,7 +297,7 @@ mod tests {
     async fn a_caller_that_gives_up_before_it_reads_its_answer_does_not_keep_the_lock() {
         let (_node, _setup, service) = testing::serve();
         let own = Login::of_node();
-        let LeaseId(lease) = service.lease_of(&own, 0).await.expect("it is granted");
+        let LeaseId(lease) = service.begin_waiting(call(&own), 0).await.expect("it is granted");
         let mut given_up = Box::pin(service.lock(call(&own), Ok(LockRequest { name: b"name".to_vec(), lease })));
         // The first poll starts the work. Its answer then waits, because nothing polls the call again.
         poll_fn(|context| {
@@ -306,17 +306,7 @@ mod tests {
         })
         .await;
         let key = LeaseId(lease).lock_key(b"name");
-        while service
-            .state(false)
-            .await
-            .unwrap()
-            .permit(&Login::of_node(), [])
-            .unwrap()
-            .content
-            .map()
-            .get(&key)
-            .is_none()
-        {}
+        while service.state(false).await.unwrap().permit(&own, []).unwrap().content.map().get(&key).is_none() {}
         // The event loop answers in order, so these reads end after those of the work.
         for _ in 0..2 {
             service.state(false).await.expect("it leads");
