@@ -703,7 +703,7 @@ mod tests {
     fn a_heartbeat_reads_back_with_its_note() {
         let beat = Heartbeat { commit: Index(4), read_seq: 5, epoch: 6, timeout_now_cancelled: 7 };
         for note in [LeaderNote::NoReplies, LeaderNote::Rights { config: Index(3), users: 0 }] {
-            let message = PeerMessage { note: Some(note), ..envelope(Message::Heartbeat(beat)) };
+            let message = PeerMessage { note: Some(note), ..envelope(Message::Heartbeat(beat.clone())) };
             assert_eq!(decode(body_of(&message)), Ok(message));
         }
     }
