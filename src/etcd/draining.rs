@@ -15,6 +15,8 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::grpc::time_allowed;
+use crate::logins::AUTHENTICATE;
+use crate::service::RANGE_STREAM;
 use crate::streams::Stream;
 
 /// Shortest life of a refused call. Go's client makes 100 attempts, which must outlast an election.
@@ -43,20 +45,31 @@ pub struct Tolerated {
     pub long_wait: bool,
     /// Whether it can open a stream at a node that answers no reads. With a password, it must first log in again.
     pub reopening: bool,
+    /// Whether the call is a login. Go's client ends all its watches if that fails while it resumes them.
+    pub is_login: bool,
 }
 
 impl Tolerated {
-    pub const NOTHING: Tolerated = Tolerated { no_leader: false, retry: false, long_wait: false, reopening: false };
+    pub const NOTHING: Tolerated =
+        Tolerated { no_leader: false, retry: false, long_wait: false, reopening: false, is_login: false };
 
-    pub fn by_grpc(headers: &HeaderMap) -> Tolerated {
-        // Only etcd's Go client sends its API version.
-        let retry = headers.contains_key("client-api-version");
+    pub fn by_grpc(path: &str, headers: &HeaderMap) -> Tolerated {
+        // Only etcd's Go client sends its API version. It does not repeat a streamed range.
+        let retry = headers.contains_key("client-api-version") && path != RANGE_STREAM;
         Tolerated {
             no_leader: is_set(headers, "hasleader"),
             retry,
             long_wait: retry && time_allowed(headers, Duration::MAX) > REFUSAL_DELAY * 100,
             reopening: retry && !headers.contains_key("token"),
+            is_login: path == AUTHENTICATE,
         }
+    }
+
+    /// Whether a call that has failed in this way, without a write, should be repeated at another node.
+    fn should_repeat(self, failure: &Failure) -> bool {
+        // A damaged node fails some calls instead of holding them.
+        *failure == Failure::NO_LEADER
+            || self.is_login && [Failure::TIMED_OUT, Failure::TOO_MANY, Failure::STOPPED].contains(failure)
     }
 
     /// etcd's gateway passes headers with this prefix on to gRPC.
@@ -209,8 +222,7 @@ impl Draining {
         tokio::select! {
             biased;
             result = call => match result {
-                // A damaged node fails some calls instead of holding them.
-                Err(failure) if failure == Failure::NO_LEADER && token.take() => {
+                Err(failure) if tolerated.should_repeat(&failure) && token.take() => {
                     sleep_until(earliest).await;
                     Err(Failure::RETRY)
                 }
@@ -245,7 +257,7 @@ impl Draining {
         };
         // Renewals may still pass, but are safer at a healthy node. A client that comes back has no other one, and stays.
         let moves_once = tolerated.reopening && stream == Stream::KeepAlive && self.now().obstacle.is_none();
-        let is_movable = tolerated.retry && stream == Stream::Watch;
+        let is_movable = tolerated.reopening && stream == Stream::Watch;
         tokio::select! {
             biased;
             failure = obstacle => Err(failure),
@@ -278,7 +290,7 @@ fn end_of(stream: Stream, tolerated: Tolerated, now: &Condition) -> Option<Failu
 
 #[cfg(test)]
 mod tests {
-    use core::future::pending;
+    use core::future::{pending, ready};
 
     use tokio::time::timeout;
 
@@ -306,6 +318,22 @@ mod tests {
         }
         assert_eq!(ends(Stream::Watch, full), [Some(Failure::RETRY), None, Some(Failure::NO_LEADER)]);
         assert_eq!(ends(Stream::KeepAlive, full), [None, None, None]);
+    }
+
+    #[tokio::test]
+    async fn the_go_client_repeats_a_login_that_could_not_be_checked_and_no_streamed_range() {
+        let headers = HeaderMap::from_iter([("client-api-version".parse().unwrap(), 3.into())]);
+        let draining = Draining::new(Condition::default);
+        for (path, failure, answer) in [
+            (AUTHENTICATE, Failure::TIMED_OUT, Failure::RETRY),
+            (AUTHENTICATE, Failure::TOO_MANY, Failure::RETRY),
+            (AUTHENTICATE, Failure::WRONG_PASSWORD, Failure::WRONG_PASSWORD),
+            ("etcdserverpb.KV/Put", Failure::TOO_MANY, Failure::TOO_MANY),
+            (RANGE_STREAM, Failure::NO_LEADER, Failure::NO_LEADER),
+        ] {
+            let (tolerated, call) = (Tolerated::by_grpc(path, &headers), ready(Err::<(), _>(failure)));
+            assert_eq!(draining.or_refuse(tolerated, &RetryToken::default(), call).await, Err(answer), "{path}");
+        }
     }
 
     #[tokio::test]

@@ -40,8 +40,9 @@ pub fn is_call(headers: &HeaderMap) -> bool {
 
 /// Answers a call. A failed call has only a status.
 pub async fn respond(connection: &Connection, request: Request<Incoming>) -> Response<Body> {
-    let mut metered = connection.service.meter_call(request.uri().path().trim_start_matches('/'));
-    let (tolerated, token) = (Tolerated::by_grpc(request.headers()), RetryToken::default());
+    let path = request.uri().path().trim_start_matches('/');
+    let mut metered = connection.service.meter_call(path);
+    let (tolerated, token) = (Tolerated::by_grpc(path, request.headers()), RetryToken::default());
     let answer = {
         let answer = pin!(answer(connection, request, tolerated, &token, &mut metered));
         connection.service.draining.or_refuse(tolerated, &token, answer).await

@@ -46,7 +46,7 @@ const HEADERS: [&str; 2] = ["token", "authorization"];
 
 /// The only methods that a client without a certificate may call before it has logged in. Patroni first asks for the
 /// members, and then logs in at one of them.
-const AUTHENTICATE: &str = "etcdserverpb.Auth/Authenticate";
+pub const AUTHENTICATE: &str = "etcdserverpb.Auth/Authenticate";
 const MEMBER_LIST: &str = "etcdserverpb.Cluster/MemberList";
 
 /// Largest request for a login, in bytes. Anybody who reaches the port may send one.

@@ -50,7 +50,7 @@ use crate::writes::{Writes, Written};
 /// Maximum number of open calls, for all connections together.
 pub const CALLS_MAX: usize = 32 * 1024;
 
-const RANGE_STREAM: &str = "etcdserverpb.KV/RangeStream";
+pub const RANGE_STREAM: &str = "etcdserverpb.KV/RangeStream";
 
 /// Maximum number of long computations at the same time: each may need some hundred megabytes.
 const LONG_WORK_MAX: usize = 2;

@@ -59,10 +59,13 @@ impl Stream {
         let service = Arc::clone(service);
         tokio::spawn(async move {
             let mut turn = service.turn.clone();
+            let mut watches = None;
             let end = {
                 let answer = pin!(async {
                     match self {
-                        Stream::Watch => OpenStream::of(&service, &login).run(requests, &login, &messages).await,
+                        Stream::Watch => {
+                            watches.insert(OpenStream::of(&service, &login)).run(requests, &login, &messages).await
+                        }
                         Stream::KeepAlive => service.keep_alive(requests, &login, &messages).await,
                         Stream::Observe => service.observe(requests, &login, &messages).await,
                         Stream::Health if login.needs_password() => {
@@ -83,6 +86,9 @@ impl Stream {
                     () = turn.stopping() => Err(Failure::STOPPED),
                 }
             };
+            if let Some(watches) = watches.take().filter(|_| end == Err(Failure::RETRY)) {
+                watches.send_final_progress(&messages).await;
+            }
             end_call(metered, end.as_ref().err());
             if let Err(failure) = end {
                 service.meter.count_error(failure.code.word());

@@ -4,7 +4,7 @@
 //! for a key.
 
 use core::pin::pin;
-use core::sync::atomic::{AtomicUsize, Ordering};
+use core::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -181,6 +181,8 @@ pub struct OpenStream<'a> {
     reader: Option<Login>,
     /// Has a change while the watches have not been checked against the present users.
     users: Mutex<watch::Receiver<Option<Arc<Users>>>>,
+    /// Whether a message waits for room in the connection. It is lost if the stream ends now.
+    is_sending: AtomicBool,
 }
 
 impl<'a> OpenStream<'a> {
@@ -198,6 +200,7 @@ impl<'a> OpenStream<'a> {
             counted: AtomicUsize::new(0),
             reader: None,
             users: Mutex::new(service.principals.users()),
+            is_sending: AtomicBool::new(false),
         }
     }
 
@@ -237,6 +240,18 @@ impl<'a> OpenStream<'a> {
     fn count_watches(&self, watchers: &Watchers) {
         let count = watchers.len_of(self.id);
         self.load.change_watches(self.counted.swap(count, Ordering::Relaxed), count);
+    }
+
+    /// Lets quiet watches resume at another node. Call this after `run` was cancelled.
+    pub async fn send_final_progress(self, messages: &Messages) {
+        // The client would skip the changes of a lost message.
+        if self.is_sending.load(Ordering::Relaxed) {
+            return;
+        }
+        let last = self.service.watches.hub().watchers.final_progress(self.id);
+        for message in last {
+            self.deliver(message, messages).await;
+        }
     }
 
     /// Serves a client's requests and its watches, until the client is gone.
@@ -314,11 +329,7 @@ impl<'a> OpenStream<'a> {
         for _ in 0..MESSAGES_IN_A_ROW_MAX {
             match self.next().await? {
                 Next::Message(message) => {
-                    let header = Some(self.service.header(message.etcd_revision, Term(0)));
-                    let response = WatchResponse { header, ..meaning::message(message) };
-                    let encoded = encode(&response);
-                    self.load.count_sent(encoded.len());
-                    if messages.send(Ok(encoded)).await.is_err() {
+                    if !self.deliver(message, messages).await {
                         return Ok(false);
                     }
                 }
@@ -327,6 +338,17 @@ impl<'a> OpenStream<'a> {
             }
         }
         Ok(true)
+    }
+
+    /// Returns whether the client is still there.
+    async fn deliver(&self, message: StreamMessage, messages: &Messages) -> bool {
+        let header = Some(self.service.header(message.etcd_revision, Term(0)));
+        let encoded = encode(&WatchResponse { header, ..meaning::message(message) });
+        self.load.count_sent(encoded.len());
+        self.is_sending.store(true, Ordering::Relaxed);
+        let is_sent = messages.send(Ok(encoded)).await.is_ok();
+        self.is_sending.store(false, Ordering::Relaxed);
+        is_sent
     }
 
     /// The next message. After `Next::Behind`, the stream has caught up, and the caller may call this again at once.
@@ -423,5 +445,45 @@ impl Drop for OpenStream<'_> {
         self.count_watches(&hub.watchers);
         self.service.meter.set_watches(hub.watchers.len());
         hub.streams.remove(&self.id);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+    use raftctl_etcd_protocol::messages::PutRequest;
+    use raftctl_kv::state_machine::StoreRequest;
+    use tokio::sync::mpsc;
+
+    use super::*;
+    use crate::grpc::decode;
+    use crate::service::Call;
+    use crate::testing::{self, call};
+
+    #[tokio::test]
+    async fn a_quiet_watch_gets_its_position_unless_a_message_was_lost() {
+        let (_node, _setup, service) = testing::serve();
+        let login = Login::of_node();
+        let [complete, interrupted] = [(); 2].map(|()| OpenStream::new(&service));
+        for stream in [&complete, &interrupted] {
+            stream.watch(KeyRange::one("quiet"), false, None).await;
+        }
+        for _ in 0..3 {
+            let put = encode(&PutRequest { key: vec![1], ..PutRequest::default() });
+            assert!(service.call(Call { path: "etcdserverpb.KV/Put", ..call(&login) }, put).await.is_ok());
+        }
+        let revision = service.position(false).await.unwrap().etcd_revision;
+        let compacted = service.request_at(call(&login), &StoreRequest::Compact { revision }).await.unwrap().0;
+        service.watches.follow_to(compacted).await.unwrap();
+
+        let (messages, mut sent) = mpsc::channel(1);
+        assert_eq!(complete.send(&messages).await, Ok(false));
+        assert!(interrupted.send(&messages).now_or_never().is_none(), "the channel is full");
+        assert!(sent.try_recv().is_ok());
+        interrupted.send_final_progress(&messages).await;
+        assert!(sent.is_empty());
+        complete.send_final_progress(&messages).await;
+        let progress: WatchResponse = decode(sent.try_recv().unwrap().unwrap()).unwrap();
+        assert_eq!((progress.created, progress.header.unwrap().revision), (false, revision.cast_signed()));
     }
 }

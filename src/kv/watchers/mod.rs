@@ -263,6 +263,8 @@ struct Watch {
     without_previous_at: u64,
     /// Whether the watch has had a message since the last call of `remind`.
     had_message: bool,
+    /// The revision of the last event, or the one after which the watch began. The client resumes the watch from there.
+    resumes_after: u64,
 }
 
 /// Changes of one watch.
@@ -425,7 +427,17 @@ impl Watchers {
         }
         let keys = options.keys.clone();
         let had_message = true;
-        let new = Watch { options, next, first_etcd_revision, is_due, is_late, without_previous_at, had_message };
+        let resumes_after = next.saturating_sub(1);
+        let new = Watch {
+            options,
+            next,
+            first_etcd_revision,
+            is_due,
+            is_late,
+            without_previous_at,
+            had_message,
+            resumes_after,
+        };
         stream.watches.insert(watch, new);
         self.keys.insert((&keys).into(), WatchKey { stream: id, watch });
         if first_etcd_revision > etcd_revision + 1 {
@@ -621,6 +633,21 @@ impl Watchers {
         woken
     }
 
+    /// The last messages of a stream that the node ends. A quiet watch gets its position, because the history no longer
+    /// reaches back to its last event. Other watches get none, since few programs expect a message without events.
+    /// The client must have got every message that `next` has returned.
+    pub fn final_progress(&self, id: StreamId) -> Vec<StreamMessage> {
+        let reached = (self.position, self.etcd_revision);
+        let watches = self.streams.get(&id).filter(|stream| stream.ready.is_empty()).into_iter();
+        watches
+            .flat_map(|stream| &stream.watches)
+            .filter(|(_, watch)| {
+                watch.resumes_after <= self.forgotten_to && !watch.is_due && watch.has_all_up_to(reached)
+            })
+            .map(|(watch_id, _)| self.message(Some(*watch_id), MessageContent::Progress))
+            .collect()
+    }
+
     /// Makes a message as of the present position.
     fn message(&self, watch: Option<i64>, news: MessageContent) -> StreamMessage {
         StreamMessage { watch, revision: self.position, etcd_revision: self.etcd_revision, news }
@@ -671,10 +698,8 @@ impl Stream {
         if watch.is_due {
             self.due.push_back(watch_id);
         }
-        if page.changes.is_empty() {
-            return;
-        }
-        watch.had_message = true;
+        let Some(last) = page.changes.last() else { return };
+        (watch.had_message, watch.resumes_after) = (true, last.change.revision);
         let (up_to, with_previous) = (watch.next - 1, watch.options.with_previous);
         let may_divide = watch.options.may_divide || rules.breaks(Rule::WatchAtomic);
         let parts = match may_divide && page.bytes > limits.event_bytes_max {

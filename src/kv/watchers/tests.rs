@@ -30,6 +30,8 @@ enum Action {
     },
     /// A program continues at the other node.
     Move(usize),
+    /// Its node ends the stream, and the program continues at the other node.
+    SendAway(usize),
     AskProgress(usize),
     Remind(usize),
     ForgetPast(usize),
@@ -46,6 +48,7 @@ fn action() -> impl Strategy<Value = Action> {
         3 => (0_usize..2).prop_map(Action::Feed),
         6 => (0_usize..4, 1_usize..4).prop_map(|(program, messages)| Action::Read { program, messages }),
         1 => (0_usize..4).prop_map(Action::Move),
+        1 => (0_usize..4).prop_map(Action::SendAway),
         1 => (0_usize..4).prop_map(Action::AskProgress),
         1 => (0_usize..2).prop_map(Action::Remind),
         1 => (0_usize..2).prop_map(Action::ForgetPast),
@@ -166,6 +169,11 @@ impl Program {
         (self.node, self.stream) = (moved.node, moved.stream);
     }
 
+    fn send_away(&mut self, nodes: &mut [Watchers; 2], store: &Store) {
+        nodes[self.node].final_progress(self.stream).into_iter().for_each(|message| self.take(message, store));
+        self.continue_at_other_node(nodes);
+    }
+
     fn read(&mut self, nodes: &mut [Watchers; 2], store: &Store, messages: usize) {
         let node = &mut nodes[self.node];
         for _ in 0..messages {
@@ -265,6 +273,7 @@ proptest! {
                 Action::Feed(node) => store.feed(&mut nodes[node]),
                 Action::Read { program, messages } => programs[program].read(&mut nodes, &store, messages),
                 Action::Move(program) => programs[program].continue_at_other_node(&mut nodes),
+                Action::SendAway(program) => programs[program].send_away(&mut nodes, &store),
                 Action::AskProgress(program) => {
                     let Program { node, stream, .. } = programs[program];
                     nodes[node].ask(stream, StreamRequest::Progress);
@@ -388,6 +397,28 @@ fn only_watches_that_have_missed_forgotten_changes_are_ended() {
     assert_eq!([first(&store, "b", 1), first(&store, "b", 2)], [compacted(9), None]);
     assert_eq!([first(&store, "c", 3), first(&store, "c", 4)], [compacted(9), None]);
     assert_eq!(first(&store, "b", -1), compacted(9), "changes before the beginning are unknown");
+}
+
+#[test]
+fn a_quiet_watch_survives_a_node_that_sends_it_away() {
+    let (mut store, mut nodes) = (Store::new(), [tiny(), tiny()]);
+    let (a, c) = (0, 4);
+    store.write(&BTreeMap::from([(c, Some(0))]));
+    store.feed(&mut nodes[0]);
+    let [mut quiet, mut busy] = ["b", "a"].map(|key| Program::start(&mut nodes, 0, watch(key, "")));
+    // More deletions than the store keeps on record.
+    for value in [Some(0), None].repeat(20) {
+        store.write(&BTreeMap::from([(a, value)]));
+        nodes.iter_mut().for_each(|node| store.feed(node));
+        for program in [&mut quiet, &mut busy] {
+            program.read(&mut nodes, &store, usize::MAX);
+        }
+    }
+    assert!(store.has_forgotten(&quiet.options.keys, quiet.certain_to));
+    assert_eq!(nodes[0].final_progress(busy.stream), []);
+    quiet.send_away(&mut nodes, &store);
+    quiet.read(&mut nodes, &store, usize::MAX);
+    assert!(!quiet.is_ended);
 }
 
 /// The keys do not show what has changed in the old cluster since the backup.
