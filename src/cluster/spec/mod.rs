@@ -40,7 +40,7 @@ pub use document::ValueOrigin;
 pub use error::SpecError;
 pub use hosts::is_destination;
 pub use locate::{Place, Step, value_at};
-pub use read::{Source, check, nearest, parse, parse_clients, read};
+pub use read::{Source, check, nearest, parse, parse_clients, read, read_to_start};
 pub use schema::schema;
 pub use starter::starter;
 pub(crate) use table::address_matches;

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 
 use raftctl_kv::codec::text::{self, TextError};
 use serde_yaml::Value;
-use strsim::levenshtein;
+use strsim::osa_distance;
 
-use super::correction::correct;
+use super::correction::{Check, correct};
 use super::document::{Document, NO_FILE};
 use super::error::SpecError;
 use super::locate::{self, Place};
@@ -72,8 +72,22 @@ impl Source {
 /// # Errors
 /// The first error. For a file, it also has all other mistakes, and a valid file.
 pub fn read(source: &Source, name: Option<&str>, overrides: &[String]) -> Result<Spec, SpecError> {
+    read_with(source, name, overrides, |_| Ok(()))
+}
+
+/// As `read`, for a command that starts the nodes itself. Unlike containers, they cannot share a port on one machine, so
+/// the file in the error has no such port.
+///
+/// # Errors
+/// As `read`.
+pub fn read_to_start(source: &Source, name: Option<&str>, overrides: &[String]) -> Result<Spec, SpecError> {
+    read_with(source, name, overrides, walk::refuse_shared_ports)
+}
+
+fn read_with(source: &Source, name: Option<&str>, overrides: &[String], also: Check) -> Result<Spec, SpecError> {
     let text = text_of(source)?;
-    parse(&source.label(), &text, name, overrides).map_err(|error| with_correction(error, source, &text, overrides))
+    parse(&source.label(), &text, name, overrides)
+        .map_err(|error| with_correction(error, source, &text, overrides, also))
 }
 
 /// `read` without options, which also refuses nodes that cannot run on one machine, as `cluster up` does.
@@ -84,14 +98,14 @@ pub fn check(source: &Source) -> Result<Spec, SpecError> {
     let text = text_of(source)?;
     parse(&source.label(), &text, None, &[])
         .and_then(|spec| walk::refuse_shared_ports(&spec).map(|()| spec))
-        .map_err(|error| with_correction(error, source, &text, &[]))
+        .map_err(|error| with_correction(error, source, &text, &[], walk::refuse_shared_ports))
 }
 
-fn with_correction(error: SpecError, source: &Source, text: &str, overrides: &[String]) -> SpecError {
+fn with_correction(error: SpecError, source: &Source, text: &str, overrides: &[String], also: Check) -> SpecError {
     if matches!(source, Source::Size { .. }) || error.origin != source.label() {
         return error;
     }
-    match correct(&error.origin, text, overrides) {
+    match correct(&error.origin, text, overrides, also) {
         None if error.hint.is_none() => error.hint(INIT_HINT),
         correction => SpecError { correction: correction.map(Box::new), ..error },
     }
@@ -415,6 +429,6 @@ pub fn nearest<'a>(typed: &str, known: impl Iterator<Item = &'a str>) -> Option<
     if typed.len() > LENGTH_MAX {
         return None;
     }
-    let best = known.map(|word| (levenshtein(typed, word), word)).min()?;
+    let best = known.map(|word| (osa_distance(typed, word), word)).min()?;
     (best.0 * 3 <= typed.chars().count().max(3)).then_some(best.1)
 }

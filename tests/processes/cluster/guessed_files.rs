@@ -23,6 +23,10 @@ const GUESSES: &[(&str, &str)] = &[
     ("cluster: {name: shop, size: 2}\netcd: 2379\nstorage: ./data", "shop n1 n2"),
     (r#"{"servers": {"1": "node1:PORT1"}, "tls": false}"#, "demo 1"),
     ("cluster: shop\nnodes: 1\nports: [PORT1]\nraft: {pre_vote: yes\nbackup: {to: ./backups}", "shop n1"),
+    ("nmae: shop\nndoes: 2\nhttp: 0.0.0.0:8080", "shop n1 n2"),
+    ("cluster: shop\nnodes:\n  - name: a\n  port: PORT1\n  - name: b\n     port: PORT2", "shop a b"),
+    ("services:\n  a: {image: raft, ports: ['PORT1:80']}", "demo a"),
+    ("initial-cluster: a=http://127.0.0.1:PORT1,b=http://127.0.0.1:PORT2", "demo a b"),
 ];
 
 /// The cause, the advice before the valid file, and that file.
@@ -72,6 +76,14 @@ fn one_error_has_all_mistakes_and_names_what_is_left_out() {
     }
     assert!(advice.contains("left out below: `version` (line 2), `election_timeout` (line 8)\n"), "{advice}");
     assert_eq!(file, "cluster: shop\nnodes:\n- name: a\n- name: b\nraft:\n  pre_vote: true");
+}
+
+#[test]
+fn the_valid_file_keeps_a_learner_and_names_the_hosts_that_it_lacks() {
+    let text = "cluster: shop\nservers:\n- {id: a, address: 'db1:7001'}\n- {id: b, suffrage: Nonvoter}\n";
+    let [_, advice, file] = answer(&Home::new(), text);
+    assert!(advice.contains("needs `host`") && advice.contains("left out below: the host name (line 3)"), "{advice}");
+    assert_eq!(file, "cluster: shop\nnodes:\n- name: a\n  listen: 127.0.0.1:7001\n- name: b\n  role: learner");
 }
 
 #[test]

@@ -75,7 +75,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         Some(path) => {
             let source = if path.as_os_str() == "-" { Source::Stdin } else { Source::File(path) };
             let name = context.global.cluster.as_deref();
-            let spec = spec::read(&source, name, &set).map_err(|error| Failure::from(&error))?;
+            let spec = spec::read_to_start(&source, name, &set).map_err(|error| Failure::from(&error))?;
             spec.prefix_warnings().for_each(|warning| context.printer.warning(warning));
             if spec.has_hosts() {
                 return over_ssh::diff(context, &Description { spec, file: source.stored_path(), is_fresh: false });

@@ -190,16 +190,17 @@ fn wanted_cluster(
             Source::Size { cluster, nodes: usize::from(arguments.nodes.unwrap_or(DEFAULT_NODES)) }
         }
     };
-    let spec = spec::read(&source, given.map(String::as_str), &arguments.set).map_err(|error| match &source {
-        Source::File(path) if path.is_dir() && arguments.restore.is_some() => Failure::from(&error).fix((
-            "--restore takes one path: name the directory above the nodes, or combine them first with ",
-            raftctl("snapshot save").with("FILE --from DIR DIR"),
-        )),
-        Source::File(path) if is_name(path) => {
-            Failure::from(&error).fix(advice_for_name(context, home, &path.to_string_lossy()))
-        }
-        _ => Failure::from(&error),
-    })?;
+    let spec =
+        spec::read_to_start(&source, given.map(String::as_str), &arguments.set).map_err(|error| match &source {
+            Source::File(path) if path.is_dir() && arguments.restore.is_some() => Failure::from(&error).fix((
+                "--restore takes one path: name the directory above the nodes, or combine them first with ",
+                raftctl("snapshot save").with("FILE --from DIR DIR"),
+            )),
+            Source::File(path) if is_name(path) => {
+                Failure::from(&error).fix(advice_for_name(context, home, &path.to_string_lossy()))
+            }
+            _ => Failure::from(&error),
+        })?;
     spec.prefix_warnings().for_each(|warning| context.printer.warning(warning));
     let file = source.stored_path();
     if let Some(path) = file.as_ref().filter(|path| path.to_str().is_none()) {

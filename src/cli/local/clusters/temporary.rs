@@ -102,7 +102,7 @@ impl TemporaryCluster {
     ) -> Result<TemporaryCluster, Failure> {
         let home = selection::home(&context.environment)?;
         let name = temporary::name(word);
-        let mut spec = spec::read(source, Some(&name), set).map_err(|error| Failure::from(&error))?;
+        let mut spec = spec::read_to_start(source, Some(&name), set).map_err(|error| Failure::from(&error))?;
         adjust(&mut spec);
         for key in temporary::turn_off_stores(&mut spec) {
             context.printer.warning(format_args!(

@@ -20,6 +20,7 @@ const COUNTS: &[&str] = &["size", "count", "replicas", "node_count", "num_nodes"
 const TOP_GUESSES: Guesses = &[
     ("cluster", &["name", "cluster_name", "cluster_id", "id"]),
     ("nodes", &["members", "peers", "servers", "instances", "services", "hosts", "voters", "ports"]),
+    ("nodes", &["initial_cluster"]),
     ("nodes", COUNTS),
     ("raft.heartbeat_interval", &["heartbeat"]),
     ("raft.election_timeout", &["election"]),
@@ -27,8 +28,9 @@ const TOP_GUESSES: Guesses = &[
 
 const NODE_GUESSES: Guesses = &[
     ("name", &["id", "node", "node_id", "node_name"]),
-    ("listen", &["addr", "address", "bind", "endpoint", "url", "port"]),
+    ("listen", &["addr", "address", "bind", "endpoint", "url", "port", "ports"]),
     ("host", &["ip", "hostname"]),
+    ("role", &["suffrage"]),
     ("http", &["http_port", "http_addr", "http_address"]),
 ];
 
@@ -125,6 +127,11 @@ impl Draft {
                 self.note(source, "the nodes should be a list, with a `name` for each");
                 named.iter().map(|(name, node)| (below_key(source, name), Some(name), node)).collect()
             }
+            Value::String(list) if list.contains(',') => {
+                self.note(source, "the nodes should be a list, with a `name` for each");
+                let value = list.split(',').map(|node| Value::from(node.trim())).collect();
+                return self.nodes(&Entry { source: source.clone(), key: None, value });
+            }
             _ => return value.clone(),
         };
         items.into_iter().enumerate().map(|(position, (at, name, node))| self.node(position, &at, name, node)).collect()
@@ -158,7 +165,7 @@ impl Draft {
         let entry = |(key, value): (&Value, &Value)| Entry {
             source: below_key(source, key),
             key: node_key(key),
-            value: value.clone(),
+            value: published_port(value).filter(|_| key == "ports").unwrap_or_else(|| value.clone()),
         };
         let is_in_place = |entry: &Entry| entry.key == Some(last_key(&entry.source).as_str());
         let mut entries: Vec<Entry> = keys.iter().map(entry).collect();
@@ -257,6 +264,7 @@ fn top_key(section: Option<&str>, word: &str) -> Option<&'static str> {
         .or_else(|| settings.iter().copied().find(|key| *key == word))
         .or_else(|| table::SECTIONS.iter().find_map(|section| in_section(section, word)))
         .or_else(|| key_meant(word, TOP_KEYS, TOP_GUESSES).filter(|_| may_be_top))
+        .or_else(|| nearest(word, ["name"].into_iter()).map(|_| "cluster").filter(|_| may_be_top))
 }
 
 fn node_key(typed: &Value) -> Option<&'static str> {
@@ -268,6 +276,12 @@ fn node_key(typed: &Value) -> Option<&'static str> {
 fn key_meant(word: &str, keys: &[&'static str], guesses: Guesses) -> Option<&'static str> {
     let guessed = guesses.iter().find(|(_, others)| others.contains(&word)).map(|(key, _)| *key);
     guessed.or_else(|| nearest(word, keys.iter().copied()))
+}
+
+/// The only port in a list of Docker Compose, such as 7001 in `["7001:80"]`.
+fn published_port(list: &Value) -> Option<Value> {
+    let [only] = &list.as_sequence()?[..] else { return None };
+    text_of(only)?.split(':').next()?.parse::<u16>().ok().map(Value::from)
 }
 
 fn is_address(text: &str) -> bool {

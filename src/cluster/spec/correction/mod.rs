@@ -16,7 +16,7 @@ use super::error::SpecError;
 use super::locate::Step;
 use super::meant::{address_meant, name_meant, truth_meant};
 use super::read::{nearest, parse};
-use super::walk::{self, below, entry_at, path};
+use super::walk::{below, entry_at, path};
 use super::{MemberRole, NAME_LENGTH_MAX, Spec, hosts, mistakes, port_in, tree};
 
 /// Maximum size of a file that is corrected, in bytes. Each mistake costs another pass over the text.
@@ -38,12 +38,15 @@ pub(super) struct Correction {
     pub left_out: Vec<String>,
     /// The valid file. Its variables are not replaced, because they may contain secrets.
     pub file: String,
-    /// Whether a node without a `host` listens on an address that may be that of another machine.
+    /// Whether the user has given a node without a `host` an address that may be that of another machine.
     pub may_need_hosts: bool,
 }
 
+/// A further check that the corrected file must pass.
+pub(super) type Check = fn(&Spec) -> Result<(), SpecError>;
+
 /// None if the text is too large, or if the mistake is in a variable or an option.
-pub(super) fn correct(origin: &str, text: &str, overrides: &[String]) -> Option<Correction> {
+pub(super) fn correct(origin: &str, text: &str, overrides: &[String], also: Check) -> Option<Correction> {
     let mut correction = Correction::default();
     let text = syntax::readable(Some(text).filter(|text| text.len() <= TEXT_BYTES_MAX)?, &mut correction)?;
     // The parser drops some tags, so their values would silently get another meaning.
@@ -55,7 +58,7 @@ pub(super) fn correct(origin: &str, text: &str, overrides: &[String]) -> Option<
     let mut refused_paths = Vec::new();
     while refused_paths.len().max(draft.correction.mistakes.len()) < MISTAKES_MAX {
         let file = serde_yaml::to_string(&draft.value).ok().filter(|file| file.len() <= TEXT_BYTES_MAX)?;
-        let error = match check(origin, &file, overrides) {
+        let error = match parse(origin, &file, None, overrides).and_then(|spec| also(&spec).map(|()| spec)) {
             Ok(spec) => return draft.finish(file, &spec),
             Err(error) => error,
         };
@@ -70,15 +73,6 @@ pub(super) fn correct(origin: &str, text: &str, overrides: &[String]) -> Option<
         refused_paths.push(at);
     }
     None
-}
-
-fn check(origin: &str, file: &str, overrides: &[String]) -> Result<Spec, SpecError> {
-    let spec = parse(origin, file, None, overrides)?;
-    // A file with other addresses may be for containers, where each node has its own ports.
-    if spec.nodes.iter().flat_map(|node| node.served_at()).all(|(_, address)| address.ip().is_loopback()) {
-        walk::refuse_shared_ports(&spec)?;
-    }
-    Ok(spec)
 }
 
 /// The corrected file, while it may still be invalid.
@@ -98,7 +92,12 @@ impl Draft {
         if let Some(value) = value_at(&mut self.value, at)
             && let Some(meant) = value_meant(&keys, value).filter(|meant| meant != value)
         {
-            *value = meant;
+            let is_name = |text: String| keys.ends_with(&["listen"]) && address_meant(&text).is_none();
+            if text_of(&core::mem::replace(value, meant)).is_some_and(is_name) {
+                let line = self.document.line_of(&self.source_of(at));
+                self.correction.left_out.push(format!("the host name (line {line})"));
+                self.correction.may_need_hosts = true;
+            }
             return Some(());
         }
         let (depth, replacement): (usize, Option<Value>) = match keys[..] {
@@ -166,7 +165,8 @@ impl Draft {
     fn finish(mut self, file: String, spec: &Spec) -> Option<Correction> {
         self.correction.mistakes.sort_by_key(|(line, _)| *line);
         let mut addresses = spec.nodes.iter().filter_map(|node| Some(node.own.listen?.ip()));
-        let may_need_hosts = !spec.has_hosts() && addresses.any(|ip| !ip.is_loopback() && !ip.is_unspecified());
+        let is_elsewhere = addresses.any(|ip| !ip.is_loopback() && !ip.is_unspecified());
+        let may_need_hosts = !spec.has_hosts() && (is_elsewhere || self.correction.may_need_hosts);
         Some(Correction { file, may_need_hosts, ..self.correction }).filter(|found| !found.mistakes.is_empty())
     }
 }
@@ -179,6 +179,7 @@ fn value_meant(keys: &[&str], value: &Value) -> Option<Value> {
         ["cluster"] | ["nodes", _, "name"] => name_meant(&text).map(Value::from),
         // It looks like `learner`, but a leader is a voter.
         ["nodes", _, "role"] if text.eq_ignore_ascii_case("leader") => None,
+        ["nodes", _, "role"] if text.replace(['-', '_'], "").eq_ignore_ascii_case("nonvoter") => Some("learner".into()),
         ["nodes", _, "role"] => nearest(&text.to_lowercase(), MemberRole::WORDS.into_iter()).map(Value::from),
         ["nodes", _, "host"] => hosts::with_scheme(&text).map(Value::from),
         ["nodes", _, "listen"] => {

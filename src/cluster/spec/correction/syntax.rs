@@ -39,6 +39,11 @@ pub(super) fn readable(text: &str, correction: &mut Correction) -> Option<String
             kept += &block;
             continue;
         }
+        if let Some(list) = aligned_list(&block).filter(|list| is_readable(&format!("{kept}{list}"))) {
+            correction.mistakes.push((first, "the items of this list, and their keys, should line up".to_owned()));
+            kept += &list;
+            continue;
+        }
         let last = first + block.trim_end().matches('\n').count();
         correction.mistakes.push((first, "this part is not valid YAML, or repeats a key".to_owned()));
         correction.left_out.push(if first == last {
@@ -49,6 +54,16 @@ pub(super) fn readable(text: &str, correction: &mut Correction) -> Option<String
         kept += &"\n".repeat(block.lines().count());
     }
     Some(kept)
+}
+
+/// A top-level key with its list, in which all items and their keys have the same indentation.
+fn aligned_list(block: &str) -> Option<String> {
+    let (key, items) = block.split_once('\n').filter(|(_, items)| items.trim_start().starts_with('-'))?;
+    let aligned = |line: &str| match line.trim_start().strip_prefix('-') {
+        Some(item) => format!("- {}\n", item.trim_start()),
+        None => format!("  {}\n", line.trim_start()),
+    };
+    Some(format!("{key}\n{}", items.lines().map(aligned).collect::<String>()))
 }
 
 fn repaired(line: &str) -> String {
