@@ -56,27 +56,39 @@ pub fn spec_without_file(cluster: &LocalCluster) -> Option<Spec> {
     unfinished_files(&cluster.directory).ok()?.iter().chain([&record.facts]).all(is_covered).then_some(spec)
 }
 
-/// The options with which the cluster file was last applied, each as `KEY=VALUE`.
+/// The options with which the cluster file was last applied, each as `KEY=VALUE`. None if there is no file, or if a
+/// version before 0.6.0 has created the cluster.
 ///
 /// # Errors
 /// The note about them cannot be read.
-pub fn overrides(directory: &Path) -> Result<Vec<String>, MakeError> {
-    Ok(make::read_yaml(&directory.join(OVERRIDES_FILE))?.unwrap_or_default())
+pub fn overrides(directory: &Path) -> Result<Option<Vec<String>>, MakeError> {
+    make::read_yaml(&directory.join(OVERRIDES_FILE))
+}
+
+/// The options that turn the cluster file into what was last applied.
+fn implied_overrides(directory: &Path) -> Option<Vec<String>> {
+    let record = make::read_record(directory).ok()??;
+    let in_file = spec::read(&Source::File(record.file.clone()?), Some(&record.cluster), &[]).ok()?.facts();
+    let differs = |option: &String| {
+        option.split_once('=').is_some_and(|(key, value)| in_file.get(key).is_none_or(|own| own != value))
+    };
+    Some(record.options().into_iter().filter(differs).collect())
 }
 
 /// Writes only a change, so that a cluster also starts on a full disk.
 pub fn save_overrides(directory: &Path, spec: &Spec) -> Result<(), MakeError> {
     let wanted = spec.overrides();
-    if overrides(directory).is_ok_and(|known| known == wanted) {
+    if overrides(directory).is_ok_and(|known| known.unwrap_or_default() == wanted) {
         return Ok(());
     }
     make::write_yaml(&directory.join(OVERRIDES_FILE), &wanted)
 }
 
 /// The options that an advised `cluster up` needs, so that it takes back no earlier one. `changed` is a key for which the
-/// advice has a new value. If the options are unknown, the placeholder keeps the command from running.
+/// advice has a new value. If the options cannot be read, the placeholder keeps the command from running.
 pub fn kept_options(directory: &Path, changed: Option<&str>) -> String {
-    let mut kept = overrides(directory).unwrap_or_else(|_| vec!["KEY=VALUE".to_owned()]);
+    let recorded = overrides(directory).unwrap_or_else(|_| Some(vec!["KEY=VALUE".to_owned()]));
+    let mut kept = recorded.or_else(|| implied_overrides(directory)).unwrap_or_default();
     kept.retain(|option| option.split('=').next() != changed);
     as_options(&kept)
 }

@@ -238,7 +238,7 @@ fn write_files(
         node.own.write_beside_node_file(&dir)?;
     }
     if new_cluster.file.is_some() {
-        super::applied::save_overrides(directory, spec)?;
+        write_yaml(&directory.join(super::applied::OVERRIDES_FILE), &spec.overrides())?;
     }
     write_record(directory, &record_of(new_cluster, cluster_id))
 }

@@ -122,6 +122,7 @@ fn refuse_other_file(typed: &TypedLine, environment: &Environment) -> Result<(),
 /// # Errors
 /// The file is invalid, or a cluster of that name belongs to another file.
 pub fn cluster_of_file(own: &str, environment: &Environment) -> Result<String, Failure> {
+    const BY_NAME: &str = "instead of a file, name the cluster with --cluster NAME";
     let (spec, home) = (read(own)?, selection::home(environment)?);
     let name = spec.cluster.clone();
     if let Some(saved) = saved_contexts::find(&saved_contexts::home(environment)?, &name)? {
@@ -131,22 +132,20 @@ pub fn cluster_of_file(own: &str, environment: &Environment) -> Result<String, F
         if let Some(other) = hosts.iter().find(|host| !is_listed(&host.destination)) {
             return Err(Failure::new(Code::OtherFile, format!("the cluster {name} was not started from {own}"))
                 .cause(format!("it has a node on {}, which is not in that file", other.destination))
-                .fix("name the cluster with --cluster NAME"));
+                .fix(BY_NAME));
         }
     }
 
     let not_from_file = |cause: String| {
         Failure::new(Code::OtherFile, format!("the cluster {name} was not started from {own}")).cause(cause).fix((
-            "name the cluster with --cluster NAME; `",
+            format!("{BY_NAME}; `"),
             raftctl("cluster ls"),
             "` lists them",
         ))
     };
     let Some(cluster) = selection::find(&home, &name) else { return Ok(name) };
     let record = read_record(&cluster.directory).map_err(|error| {
-        Failure::new(Code::Unreadable, format!("cannot read which file {name} belongs to"))
-            .because(&error)
-            .fix("name the cluster with --cluster NAME")
+        Failure::new(Code::Unreadable, format!("cannot read which file {name} belongs to")).because(&error).fix(BY_NAME)
     })?;
     let is_own = |file: &PathBuf| file.canonicalize().ok() == Path::new(own).canonicalize().ok();
     match record.and_then(|record| record.file) {
@@ -210,10 +209,10 @@ pub fn read(file: &str) -> Result<spec::Spec, Failure> {
     spec::read(&Source::File(file.into()), None, &[]).map_err(|error| Failure::from(&error))
 }
 
-/// Refuses to delete a cluster that the user has not named, if the file in the current directory only has the same name.
+/// Refuses to delete a cluster that the user has not named, if it belongs to another file than that in the current directory.
 pub fn refuse_other_project(context: &Context, chosen: &selection::LocalCluster) -> Result<(), Failure> {
     let (name, own) = (&chosen.name, Path::new(FILE));
-    if selection::is_named(context) || !own.is_file() || cluster_in(FILE).is_ok_and(|of_file| of_file != *name) {
+    if selection::is_named(context) || !own.is_file() {
         return Ok(());
     }
     let Some(known) = file_of(chosen).filter(|known| belongs_to_other_file(name, known, own)) else { return Ok(()) };

@@ -279,12 +279,15 @@ fn one_project_deletes_the_cluster_of_another_only_if_its_user_insists() {
     works(&home, "raftctl cluster up -d .a/raftctl.yaml; raftctl put colour green");
     for (line, insist) in [
         ("up -d raftctl.yaml --fresh", "--adopt"),
+        ("up -d - --fresh <raftctl.yaml", "--adopt"),
         ("up -d --fresh", "--cluster demo"),
         ("down --purge", "--cluster demo"),
     ] {
         let said = typed(&home, &format!("cd .b; raftctl cluster {line} --yes")).stderr;
         assert!(said.contains("E0208") && said.contains(insist) && !said.contains("--yes"), "{line}: {said}");
     }
+    let other_name = "mkdir .c; cd .c; echo '{cluster: blog, nodes: 1}' >raftctl.yaml";
+    assert!(typed(&home, &format!("{other_name}; raftctl cluster down --purge --yes")).stderr.contains("E0208"));
     assert_data(&home, "demo");
     let reset = "raftctl cluster up -d .b/raftctl.yaml --fresh";
     for (edit, exit) in [("echo '{cluster: other, nodes: 1}' >", 0), ("rm", 0), ("echo 'half edited: [' >", 2)] {
@@ -303,6 +306,10 @@ fn the_advised_replacement_keeps_the_options_of_the_cluster() {
     assert_eq!(works(&home, "cat demo/overrides.yaml").stdout, include_str!("../../formats/overrides-1.yaml"));
     assert!(!works(&home, "raftctl cluster up -d").stderr.contains("differs"), "the file was not edited");
     let said = typed(&home, "raftctl cluster stop n3; rm -r demo/nodes/n3/data; raftctl cluster start n3").stderr;
+    // Version 0.5.0 has not recorded the options.
+    let of_older = typed(&home, "mv demo/overrides.yaml .kept; raftctl cluster start n3").stderr;
+    assert!(of_older.contains("--set etcd=127.0.0.1:0 --set limits.max_value_size=3MiB"), "{of_older}");
+    works(&home, "mv .kept demo/overrides.yaml");
     works(&home, &format!("{} --yes", advised(&said, "E0212")));
     works(&home, &format!("raftctl cluster diff f.yaml {options}"));
     works(&home, "raftctl cluster up -d f.yaml --etcd 127.0.0.1:0 --yes; ! grep limits demo/overrides.yaml");

@@ -46,7 +46,9 @@ pub(super) fn check_deletion(context: &Context, request: &Request) -> Result<(),
     if arguments.fresh && arguments.file.is_none() && arguments.name.is_none() {
         return refuse_other_project(context, cluster);
     }
-    let Some(Description { spec, file: Some(given), is_fresh: true }) = description else { return Ok(()) };
+    let Some(Description { spec, file, is_fresh: true }) = description else { return Ok(()) };
+    // Stdin has no stored path, and may have the file of any project.
+    let Some(given) = file.as_deref().or(arguments.file.as_ref().map(|_| Path::new("stdin"))) else { return Ok(()) };
     let saved = if spec.has_hosts() { saved_context(context, name)? } else { None };
     let known = match saved {
         // A restore often moves to new hosts with a new file, and has its own checks.
@@ -59,7 +61,7 @@ pub(super) fn check_deletion(context: &Context, request: &Request) -> Result<(),
         }
         _ => file_of(cluster).filter(|_| !spec.has_hosts()),
     };
-    let Some(known) = known.filter(|known| known != given) else { return Ok(()) };
+    let Some(known) = known.filter(|known| known.as_path() != given) else { return Ok(()) };
     if !arguments.adopt && belongs_to_other_file(name, &known, given) {
         // The user has not confirmed the deletion of another project's data.
         let insist = same_command().omit("--yes").with_flag("--adopt");

@@ -91,18 +91,19 @@ pub(super) fn original_description(cluster: &LocalCluster, set: &[String]) -> Re
 pub(super) fn note_edited_file(context: &Context, cluster: &LocalCluster) {
     // `cluster up` itself reports a record that cannot be read.
     let Ok(Some(ClusterRecord { file: Some(file), facts, .. })) = read_record(&cluster.directory) else { return };
-    // The advice shows if the options are unknown.
-    let overrides = applied::overrides(&cluster.directory).unwrap_or_default();
-    if !file.exists() || read(cluster, &Source::File(file.clone()), &overrides).is_ok_and(|spec| spec.facts() == facts)
-    {
+    let overrides = applied::overrides(&cluster.directory).ok().flatten();
+    let with_overrides = read(cluster, &Source::File(file.clone()), overrides.as_deref().unwrap_or_default());
+    if !file.exists() || with_overrides.is_ok_and(|spec| spec.facts() == facts) {
         return;
     }
-    let apply = raftctl("cluster up").with("-d").with(applied::arguments(cluster, &file));
-    let (file, name) = (quoted_path(&file), &cluster.name);
-    context.printer.next_step((
-        format!("{file} differs from what was last applied to {name}, and is not applied now; to apply it: "),
-        apply,
-    ));
+    let (path, name) = (quoted_path(&file), &cluster.name);
+    let (purpose, line) = match overrides {
+        Some(_) => ("to apply it", raftctl("cluster up").with("-d").with(applied::arguments(cluster, &file))),
+        // The difference may come from an option, which applying the file would take back.
+        None => ("to compare them", raftctl("cluster diff").with(format_args!("{path} --cluster {name}"))),
+    };
+    let what = format!("{path} differs from what was last applied to {name}, and is not applied now");
+    context.printer.next_step((format!("{what}; {purpose}: "), line));
 }
 
 /// The description of a cluster without a file: the number of nodes and the options with which it was created.

@@ -35,7 +35,7 @@ pub(super) fn note_hidden_differences(context: &Context, request: &Request, obse
         let file = observed.directory.as_ref().and_then(|directory| directory.file.as_ref());
         let arguments = applied::arguments(&request.cluster, file.map_or(Path::new("FILE"), |file| file));
         // Older versions, and commands without a file, record no options.
-        let are_known = applied::overrides(&request.cluster.directory).is_ok_and(|known| !known.is_empty());
+        let are_known = applied::overrides(&request.cluster.directory).is_ok_and(|known| known.is_some());
         context.printer.next_step((
             "an earlier change of the cluster is incomplete; continue with: ",
             raftctl("cluster up").with(arguments),

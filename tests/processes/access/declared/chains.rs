@@ -144,7 +144,7 @@ fn the_name_of_any_member_follows_to_a_successor_until_a_rotation_names_it() {
     }
     let mut site = Site::new();
     site.shell.ok("sed '/^nodes/s/]$/, {name: n2, role: learner}]/' demo.yaml >two.yaml");
-    site.shell.ok("raftctl cluster up -d two.yaml && issue app");
+    site.shell.ok("raftctl cluster up -d two.yaml && rm two.yaml && issue app");
     site.shell.ok("echo Second.Test >$RAFTCTL_HOME/demo/nodes/n2/identity/names && raftctl cluster restart n2");
     site.wait_until_noted("Second.Test");
     for _ in 0..2 {
