@@ -96,12 +96,11 @@ fn advice_without_quorum(cluster: &LocalCluster, lost: &[LostNode]) -> Advice {
 /// Advice for a node that does not start because its data is damaged. Only a majority of the others can replace it.
 pub fn damaged_data_advice(node: &LocalNode) -> Advice {
     let cluster = cluster_of(&node.directory);
-    let elsewhere = members_elsewhere(&cluster);
-    let may_run = |name: &str| {
-        process::is_held(&cluster.node(name).directory)
-            || elsewhere.iter().any(|member| member.name.as_deref() == Some(name))
-    };
-    match stored_config(&cluster).map_or(!elsewhere.is_empty(), |config| lost::is_majority(&config, may_run)) {
+    let is_running = |name: &str| process::is_held(&cluster.node(name).directory);
+    // Damage can hide the newest configuration, so members on other machines may be more than this disk shows.
+    match !members_elsewhere(&cluster).is_empty()
+        || stored_config(&cluster).is_some_and(|config| lost::is_majority(&config, is_running))
+    {
         true => {
             let lost = LostNode::with_damaged_data(node);
             (format!("replace {}: ", node.name), replacement_advice(&lost)).into()
