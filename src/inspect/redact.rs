@@ -107,6 +107,7 @@ impl Redaction<'_> {
             return Ok(());
         }
         if id.index != rebuild.last().index.next() {
+            left_out.add(format!("entries {}..{}, which could not be read", rebuild.last().index.next(), before.index));
             rebuild.skip_to(before)?;
         }
         let (kind, payload) = redact_payload(header.kind, payload).unwrap_or_else(|error| {

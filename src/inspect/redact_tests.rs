@@ -182,7 +182,8 @@ fn entries_on_both_sides_of_damage_are_there_and_the_damage_is_still_seen() {
     bytes[damaged.offset as usize + 30] ^= 1;
     fs::write(&path, bytes).unwrap();
     let (copy, left_out) = redacted(&source, place.path().join("copy"));
-    assert!(matches!(&left_out[..], [one] if one.contains("at byte")), "{left_out:?}");
+    let [gap, damage] = &left_out[..] else { panic!("{left_out:?}") };
+    assert!(gap.starts_with("entries 5..5") && damage.contains("at byte"), "{left_out:?}");
     let indexes: Vec<u64> = stored(&copy).iter().map(|entry| entry.header.id.index.0).collect();
     assert_eq!(indexes, [1, 2, 3, 4].into_iter().chain(6..=19).collect::<Vec<u64>>());
     let (verification, damage) = verify(&copy, &|_| {}).unwrap();

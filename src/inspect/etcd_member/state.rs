@@ -189,7 +189,7 @@ impl EtcdState {
         }
         // Even a stored change proves nothing: a user with more rights may have repeated the request.
         self.uncertain.push(index);
-        self.may_differ |= is_stored.is_none() || !is_likely;
+        self.may_differ = true;
         is_likely
     }
 

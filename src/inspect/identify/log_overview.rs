@@ -144,7 +144,11 @@ impl LogOverview {
 
     /// `describe`, with the last entries. They contain values of users.
     pub fn describe_with_entries(&self, finding: Finding) -> Finding {
-        self.describe(finding).fact(super::LAST_ENTRIES, self.last_entries.to_json())
+        let (mut entries, commit) = (self.last_entries.to_json(), self.stat.as_ref().map(|stat| stat.commit));
+        for entry in entries.as_array_mut().into_iter().flatten() {
+            entry["committed"] = (entry["index"].as_u64() <= commit).then_some(true).into();
+        }
+        self.describe(finding).fact(super::LAST_ENTRIES, entries)
     }
 
     pub fn describe(&self, mut finding: Finding) -> Finding {

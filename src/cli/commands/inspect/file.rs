@@ -5,6 +5,7 @@ use std::path::Path;
 use raftctl_cluster::quoting::path_argument;
 use raftctl_diagnostic::Failure;
 use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_inspect::certainty::Certainty;
 use raftctl_inspect::identify::{Finding, LAST_CHANGES, LAST_ENTRIES};
 use raftctl_inspect::picture::{LEGEND, PIECES};
 use serde_json::Value;
@@ -242,7 +243,16 @@ fn cell(value: &Value) -> Cell {
 fn print_last_entries(context: &Context, log: &Finding) -> Result<(), Failure> {
     let mut table = Table::new(&[">INDEX", "TIME", "AUTHOR", "CONTENT"]);
     for entry in items(log, LAST_ENTRIES) {
-        table.row(["index", "time", "author", "says"].map(|name| cell(&entry[name])));
+        let [index, time, author] = ["index", "time", "author"].map(|name| cell(&entry[name]));
+        // An archive has only committed entries, so they lack this field.
+        let is_unknown = entry.get("committed").is_some_and(Value::is_null);
+        let certainty = if is_unknown { Certainty::Unknown } else { Certainty::Committed };
+        table.row([
+            index,
+            time,
+            author,
+            Cell::from(certainty.mark(entry["says"].as_str().unwrap_or_default().to_owned())),
+        ]);
     }
     print_table(context, "last entries (requests, which may have been refused):", &table)
 }

@@ -11,7 +11,7 @@ use raftctl_inspect::lines;
 use raftctl_inspect::log::{Source, StoredEntry, meter};
 use raftctl_inspect::reader::{Event, Reader};
 use raftctl_kv::codec::record::LINK_ORIGIN;
-use raftctl_raft::{ClusterId, LogId, NodeId};
+use raftctl_raft::{ClusterId, Index, LogId, NodeId};
 use raftctl_recovery::log_failures::{damaged, walk_failure};
 use raftctl_storage::reader::{Damage, Item};
 use raftctl_storage::segment::SegmentHeader;
@@ -62,7 +62,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let wanted = arguments.index.unwrap_or(Range::ALL);
     let progress =
         Progress::new(context, format!("exporting {}", source.name()), source.length_bytes()).beside_stream(context);
-    let mut export = Export::new(context, source);
+    let mut export = Export::new(context, source.newest_commit().min(reading.commit_limit()));
     let mut failure = None;
     let reader = Reader::open(source, filter.indexes()).map_err(|error| walk_failure(source, &error))?;
     let advance = |bytes| progress.advance(bytes);
@@ -129,7 +129,7 @@ fn changed(source: &Source) -> Failure {
 
 struct Export<'a> {
     context: &'a Context,
-    source: &'a Source,
+    commit: Index,
     owner: (ClusterId, NodeId),
     /// The last entry, and its checksum.
     before: (LogId, u32),
@@ -138,9 +138,9 @@ struct Export<'a> {
 }
 
 impl<'a> Export<'a> {
-    fn new(context: &'a Context, source: &'a Source) -> Export<'a> {
+    fn new(context: &'a Context, commit: Index) -> Export<'a> {
         let (owner, before) = ((ClusterId(0), NodeId(0)), (LogId::ZERO, LINK_ORIGIN));
-        Export { context, source, owner, before, has_begun: false, entries: 0 }
+        Export { context, commit, owner, before, has_begun: false, entries: 0 }
     }
 
     fn segment(&mut self, header: &SegmentHeader) {
@@ -157,7 +157,7 @@ impl<'a> Export<'a> {
             before_index: before.index.0,
             before_term: before.term.0,
             before_check: hexadecimal(check),
-            commit: self.source.newest_commit().0,
+            commit: self.commit.0,
         };
         self.context.printer.item(EXPORT_SCHEMA, &header)
     }

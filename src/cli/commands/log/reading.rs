@@ -161,6 +161,15 @@ impl<'a> Reading<'a> {
         certainty
     }
 
+    /// The highest commit index that covers no uncommitted entry of this log. A node's own index can be higher, because a
+    /// later segment may have replaced the end of this one.
+    pub(super) fn commit_limit(&self) -> Index {
+        match self.certainty(self.own.last) {
+            Certainty::Committed => Index(u64::MAX),
+            _ => self.commits.borrow().first_uncertain(self.own.last).prev(),
+        }
+    }
+
     pub(super) fn certainty(&self, id: LogId) -> Certainty {
         self.commits.borrow_mut().of(id)
     }

@@ -150,7 +150,8 @@ fn bars(context: &Context, heading: &str, rows: Vec<(String, u64)>) -> Result<()
 
 fn rates(context: &Context, log: &LogStat) -> Result<(), Failure> {
     let samples: Vec<(u64, u64)> = log.rates.buckets.iter().map(|bucket| (bucket.time_ms, bucket.entries)).collect();
-    let Some(plot) = plot(&samples, log.rates.bucket_ms) else { return Ok(()) };
+    // The entries of etcd have no times.
+    let Some(plot) = plot(&samples, log.rates.bucket_ms).filter(|_| log.last_time.is_some()) else { return Ok(()) };
     for (at, line) in plot.lines.iter().enumerate() {
         let heading = if at == 0 { "rate" } else { "" };
         let scale = if at == 0 { format!("{:.1}/s", plot.most_per_second) } else { String::new() };

@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use clap::ValueEnum;
 use raftctl_diagnostic::advice::same_command;
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_inspect::log::Source;
+use raftctl_inspect::extent::Extent;
 use raftctl_inspect::usage::{Count, Group, Grouping, Order, Usage, usage};
 use raftctl_kv::codec::text::values;
 use raftctl_recovery::log_failures::walk_failure;
@@ -91,7 +91,7 @@ pub(super) fn run(
             printer.table(&table(&found, by, printer.stdout_is_terminal()))?;
             printer.flush()?;
         } else {
-            logs.push(view(source, &found));
+            logs.push(view(&reading.own, &found));
         }
         warn(context, &found, sort);
         for gap in found.gaps {
@@ -144,7 +144,7 @@ fn table(found: &Usage, by: By, shorten: bool) -> Table {
     table
 }
 
-fn view(source: &Source, found: &Usage) -> impl Serialize + use<> {
+fn view(Extent { source, first, last, .. }: &Extent, found: &Usage) -> impl Serialize + use<> {
     let row = |group: &Group| {
         let ((mut texts, base64), count) = (values::as_text(&[&group.name], false), group.count);
         object! { name: texts.pop(), writes: count.writes, size_bytes: count.size_bytes, exact: group.is_exact, base64 }
@@ -152,6 +152,9 @@ fn view(source: &Source, found: &Usage) -> impl Serialize + use<> {
     object! {
         node: source.node.clone(),
         path: source.path.display().to_string(),
+        // The counts lack the writes before this entry.
+        first: first.0,
+        last: last.index.0,
         writes: found.total.writes,
         size_bytes: found.total.size_bytes,
         rows: found.groups.iter().map(row).collect::<Vec<_>>(),

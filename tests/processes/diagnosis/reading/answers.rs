@@ -30,6 +30,8 @@ fn an_entry_and_every_conclusion_from_it_say_whether_it_is_committed() {
         assert_eq!((&before.json(0)["committed"], before.stderr.as_str()), (&json!(true), ""));
     };
     check(Value::Null, "may not be committed");
+    let last_entries = run(&home, "inspect demo/nodes/n1/data/log").stdout;
+    assert!(last_entries.contains("= lost  [may not be committed]\n"), "{last_entries}");
     home.append(2, &[noop(3)], 4);
     check(json!(false), "never committed");
     assert!(run(&home, "log show n1 --index 4 --csv").stdout.ends_with(",accepted,,false,,\n"));
@@ -96,6 +98,7 @@ fn the_counts_of_a_log_and_a_snapshot_are_those_of_the_writers() {
         let log = &document(&format!("log stat --by {options}"))["logs"][0];
         let rows =
             log["rows"].as_array().unwrap().iter().map(|row| json!([row["name"], row["writes"], row["size_bytes"]]));
+        assert_eq!(log["first"], 1);
         assert_eq!((rows.collect::<Value>(), &log["estimated"]), (expected, &json!(false)), "{options}");
     }
     assert!(home.run(&["log", "stat", "--key", "top"]).stderr.contains("--by key"));
