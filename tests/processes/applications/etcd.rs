@@ -135,13 +135,19 @@ fn connect(endpoint: &str) -> TcpStream {
 
 /// The kind, the flags and the stream of the next frame from a node.
 fn next_frame(stream: &mut impl std::io::Read) -> (u8, u8, u32) {
+    let (frame, payload) = next_frame_or_goaway(stream);
+    assert_ne!(frame.0, 7, "the connection is refused: {}", String::from_utf8_lossy(&payload));
+    frame
+}
+
+/// As `next_frame`, with the payload.
+fn next_frame_or_goaway(stream: &mut impl std::io::Read) -> ((u8, u8, u32), Vec<u8>) {
     let mut head = [0; 9];
     stream.read_exact(&mut head).expect("the connection stays open");
     let [a, b, c, kind, flags, id @ ..] = head;
     let mut payload = vec![0; u32::from_be_bytes([0, a, b, c]) as usize];
     stream.read_exact(&mut payload).expect("the frame is whole");
-    assert_ne!(kind, 7, "the connection is refused: {}", String::from_utf8_lossy(&payload));
-    (kind, flags, u32::from_be_bytes(id))
+    ((kind, flags, u32::from_be_bytes(id)), payload)
 }
 
 /// Reported for Kubernetes: https://github.com/kubernetes/kubernetes/pull/72053
@@ -481,7 +487,8 @@ fn without_a_leader_streams_that_need_one_end_and_reads_wait() {
     stream.write_all(&renewal).expect("it is taken");
     while next_frame(&mut stream).0 != 0 {}
     home.ok(&["cluster", "pause", "n2", "n3"]);
-    while !matches!(next_frame(&mut stream), (1, flags, 1) if flags & 1 == 1) {}
+    while next_frame_or_goaway(&mut stream).0.0 != 7 {}
+    while !matches!(next_frame_or_goaway(&mut stream).0, (1, flags, 1) if flags & 1 == 1) {}
     // The node has reported that it has no leader.
     let mut reader = TcpStream::connect(&endpoint).expect("it listens");
     reader.set_read_timeout(Some(TIMEOUT)).expect("there is a time");
