@@ -280,7 +280,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('show', 'show', [CompletionResultType]::ParameterValue, 'Print log entries')
             [CompletionResult]::new('verify', 'verify', [CompletionResultType]::ParameterValue, 'Check the integrity of logs; exits with 7 if one is damaged')
             [CompletionResult]::new('diff', 'diff', [CompletionResultType]::ParameterValue, 'Compare logs; exits with 5 if uncommitted entries differ, 7 if committed ones do')
-            [CompletionResult]::new('stat', 'stat', [CompletionResultType]::ParameterValue, 'Show statistics: number, sizes, terms and times of entries')
+            [CompletionResult]::new('stat', 'stat', [CompletionResultType]::ParameterValue, 'Count entries by size, term and time, or writes by key, prefix or author')
             [CompletionResult]::new('state', 'state', [CompletionResultType]::ParameterValue, 'Show keys and values as of an entry, changes between entries, or the history of a key')
             [CompletionResult]::new('bisect', 'bisect', [CompletionResultType]::ParameterValue, 'Find the entry that first made a condition on a key, or on an answer of your program, true')
             [CompletionResult]::new('export', 'export', [CompletionResultType]::ParameterValue, 'Export a log as JSON Lines')
@@ -295,7 +295,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--prefix', '--prefix', [CompletionResultType]::ParameterName, 'Show only commands on keys with this prefix')
             [CompletionResult]::new('--session', '--session', [CompletionResultType]::ParameterName, 'Show only writes of the session whose ID starts with this, as shown by -o json')
             [CompletionResult]::new('--since', '--since', [CompletionResultType]::ParameterName, 'Show only entries written since this time (UTC) or age, such as 10m')
-            [CompletionResult]::new('--until', '--until', [CompletionResultType]::ParameterName, 'Show only entries written up to this time')
+            [CompletionResult]::new('--until', '--until', [CompletionResultType]::ParameterName, 'Show only entries written up to this time; a date includes its whole day')
             [CompletionResult]::new('--size', '--size', [CompletionResultType]::ParameterName, 'Show only entries with this payload size (inclusive): 1KiB..64KiB, 1MiB.., ..100B')
             [CompletionResult]::new('--text', '--text', [CompletionResultType]::ParameterName, 'Show only entries that contain this text in the key, the value, the call or the member change')
             [CompletionResult]::new('--limit', '--limit', [CompletionResultType]::ParameterName, 'Stop after this many entries')
@@ -353,6 +353,20 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;log;stat' {
+            [CompletionResult]::new('--by', '--by', [CompletionResultType]::ParameterName, 'Count the writes and their bytes for each key, prefix one level down, or author')
+            [CompletionResult]::new('--sort', '--sort', [CompletionResultType]::ParameterName, 'With --by: the number that ranks the rows')
+            [CompletionResult]::new('--limit', '--limit', [CompletionResultType]::ParameterName, 'With --by: the number of rows')
+            [CompletionResult]::new('--separator', '--separator', [CompletionResultType]::ParameterName, 'With --by prefix: the character that ends a level [default: /]')
+            [CompletionResult]::new('--index', '--index', [CompletionResultType]::ParameterName, 'Show only these indexes (inclusive): A..B, A.., ..B or A')
+            [CompletionResult]::new('--term', '--term', [CompletionResultType]::ParameterName, 'Show only these terms (inclusive): A..B, A.., ..B or A')
+            [CompletionResult]::new('--kind', '--kind', [CompletionResultType]::ParameterName, 'Show only entries of this kind; repeatable')
+            [CompletionResult]::new('--key', '--key', [CompletionResultType]::ParameterName, 'Show only commands on this key')
+            [CompletionResult]::new('--prefix', '--prefix', [CompletionResultType]::ParameterName, 'Show only commands on keys with this prefix')
+            [CompletionResult]::new('--session', '--session', [CompletionResultType]::ParameterName, 'Show only writes of the session whose ID starts with this, as shown by -o json')
+            [CompletionResult]::new('--since', '--since', [CompletionResultType]::ParameterName, 'Show only entries written since this time (UTC) or age, such as 10m')
+            [CompletionResult]::new('--until', '--until', [CompletionResultType]::ParameterName, 'Show only entries written up to this time; a date includes its whole day')
+            [CompletionResult]::new('--size', '--size', [CompletionResultType]::ParameterName, 'Show only entries with this payload size (inclusive): 1KiB..64KiB, 1MiB.., ..100B')
+            [CompletionResult]::new('--text', '--text', [CompletionResultType]::ParameterName, 'Show only entries that contain this text in the key, the value, the call or the member change')
             [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
@@ -1525,6 +1539,8 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;snapshot;show' {
+            [CompletionResult]::new('--prefix', '--prefix', [CompletionResultType]::ParameterName, 'With --sum: count only the keys with this prefix')
+            [CompletionResult]::new('--separator', '--separator', [CompletionResultType]::ParameterName, 'With --sum: the character that ends a level [default: /]')
             [CompletionResult]::new('--key-file', '--key-file', [CompletionResultType]::ParameterName, 'File with the key of an encrypted archive')
             [CompletionResult]::new('--history', '--history', [CompletionResultType]::ParameterName, 'Fork to read from an archive that copies of a cluster have written to; the error lists the ids')
             [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
@@ -1535,6 +1551,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--timeout', '--timeout', [CompletionResultType]::ParameterName, 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]')
             [CompletionResult]::new('--color', '--color', [CompletionResultType]::ParameterName, 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]')
             [CompletionResult]::new('--items', '--items', [CompletionResultType]::ParameterName, 'List keys and values too')
+            [CompletionResult]::new('--sum', '--sum', [CompletionResultType]::ParameterName, 'Print the number and size of the keys for each prefix one level down, the largest first')
             [CompletionResult]::new('-q', '-q', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
             [CompletionResult]::new('--quiet', '--quiet', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
             [CompletionResult]::new('-v', '-v', [CompletionResultType]::ParameterName, 'Print more details to stderr')

@@ -267,7 +267,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "show" -d 'Print log entries'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "verify" -d 'Check the integrity of logs; exits with 7 if one is damaged'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "diff" -d 'Compare logs; exits with 5 if uncommitted entries differ, 7 if committed ones do'
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "stat" -d 'Show statistics: number, sizes, terms and times of entries'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "stat" -d 'Count entries by size, term and time, or writes by key, prefix or author'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "state" -d 'Show keys and values as of an entry, changes between entries, or the history of a key'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "bisect" -d 'Find the entry that first made a condition on a key, or on an answer of your program, true'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and not __fish_seen_subcommand_from show verify diff stat state bisect export import" -f -a "export" -d 'Export a log as JSON Lines'
@@ -282,7 +282,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_sub
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l prefix -d 'Show only commands on keys with this prefix' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l session -d 'Show only writes of the session whose ID starts with this, as shown by -o json' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l since -d 'Show only entries written since this time (UTC) or age, such as 10m' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l until -d 'Show only entries written up to this time' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l until -d 'Show only entries written up to this time; a date includes its whole day' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l size -d 'Show only entries with this payload size (inclusive): 1KiB..64KiB, 1MiB.., ..100B' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l text -d 'Show only entries that contain this text in the key, the value, the call or the member change' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l limit -d 'Stop after this many entries' -r
@@ -333,6 +333,26 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from diff" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l by -d 'Count the writes and their bytes for each key, prefix one level down, or author' -r -f -a "key\t''
+prefix\t''
+author\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l sort -d 'With --by: the number that ranks the rows' -r -f -a "bytes\t''
+writes\t''"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l limit -d 'With --by: the number of rows' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l separator -d 'With --by prefix: the character that ends a level [default: /]' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l index -d 'Show only these indexes (inclusive): A..B, A.., ..B or A' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l term -d 'Show only these terms (inclusive): A..B, A.., ..B or A' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l kind -d 'Show only entries of this kind; repeatable' -r -f -a "noop\t'No-op, the first entry of a new leader'
+command\t'Write command'
+config\t'Configuration: members and their roles'
+tick\t'Clock update without a command'"
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l key -d 'Show only commands on this key' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l prefix -d 'Show only commands on keys with this prefix' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l session -d 'Show only writes of the session whose ID starts with this, as shown by -o json' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l since -d 'Show only entries written since this time (UTC) or age, such as 10m' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l until -d 'Show only entries written up to this time; a date includes its whole day' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l size -d 'Show only entries with this payload size (inclusive): 1KiB..64KiB, 1MiB.., ..100B' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l text -d 'Show only entries that contain this text in the key, the value, the call or the member change' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"
@@ -1388,6 +1408,8 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_see
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -l prefix -d 'With --sum: count only the keys with this prefix' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -l separator -d 'With --sum: the character that ends a level [default: /]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -l key-file -d 'File with the key of an encrypted archive' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -l history -d 'Fork to read from an archive that copies of a cluster have written to; the error lists the ids' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
@@ -1402,6 +1424,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_see
 always\t''
 never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -l items -d 'List keys and values too'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -l sum -d 'Print the number and size of the keys for each prefix one level down, the largest first'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from show" -s h -l help -d 'Print help (see more with \'--help\')'
