@@ -86,7 +86,8 @@ impl Stream {
                     () = turn.stopping() => Err(Failure::STOPPED),
                 }
             };
-            if let Some(watches) = watches.take().filter(|_| end == Err(Failure::RETRY)) {
+            let is_resumed = tolerated.retry && [Err(Failure::RETRY), Err(Failure::STOPPED)].contains(&end);
+            if let Some(watches) = watches.take().filter(|_| is_resumed) {
                 watches.send_final_progress(&messages).await;
             }
             end_call(metered, end.as_ref().err());
