@@ -54,7 +54,7 @@ impl Reads {
 
     /// Returns the result of `read`. A serializable read sees this node's own state. It first waits, at most for
     /// `OWN_WRITE_WAIT_MAX`, until this state has all writes that this node has acknowledged. Any other read waits
-    /// until a leader confirms it.
+    /// until a leader confirms it. Both wait for a repair of the state, because Patroni leaves only a node that is silent.
     ///
     /// # Errors
     /// There was no leader for `LEADER_WAIT_MAX`, or there are too many requests. The caller may allow less time.
@@ -66,16 +66,17 @@ impl Reads {
     where
         F: Future<Output = Result<View<T>, StateQueryError>>,
     {
-        if is_serializable {
-            return match timeout(OWN_WRITE_WAIT_MAX, read(Consistency::Stale, self.awaited())).await {
-                Ok(Ok(view)) => Ok(view),
-                _ => read(Consistency::Stale, Index(0)).await.map_err(failure),
-            };
-        }
         let began = Instant::now();
+        if is_serializable
+            && let Ok(Ok(view)) = timeout(OWN_WRITE_WAIT_MAX, read(Consistency::Stale, self.awaited())).await
+        {
+            return Ok(view);
+        }
+        let consistency = if is_serializable { Consistency::Stale } else { Consistency::Linearizable };
         loop {
-            match read(Consistency::Linearizable, Index(0)).await {
+            match read(consistency, Index(0)).await {
                 Ok(view) => return Ok(view),
+                Err(error) if is_serializable && error != StateQueryError::Damaged => return Err(failure(error)),
                 Err(error) => sleep(pause_after(error, began.elapsed()).ok_or_else(|| failure(error))?).await,
             }
         }
@@ -105,6 +106,17 @@ pub fn failure(error: StateQueryError) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_serializable_read_waits_for_a_repair() {
+        let (_node, _setup, service) = crate::testing::serve();
+        let attempts = AtomicU64::new(0);
+        let read = async |consistency, least| match attempts.fetch_add(1, Ordering::Relaxed) {
+            0..3 => Err(StateQueryError::Damaged),
+            _ => service.turn.position(consistency, least).await,
+        };
+        assert!(service.reads.view(true, |consistency, least| read(consistency, least)).await.is_ok());
+    }
 
     #[test]
     fn a_read_waits_for_the_next_leader_as_long_as_with_etcd() {
