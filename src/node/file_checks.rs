@@ -253,7 +253,9 @@ impl Checker {
         };
         let others =
             |disk: &dyn Disk| self.check_identity(disk).into_iter().chain(self.compare_with_node(disk)).collect();
-        let found = self.files.run(start, &mut advance, &others)?;
+        // The node may still truncate entries that are not committed.
+        let durable = self.node.ask(|node| node.replica.core().durable().min(node.replica.core().commit()))?;
+        let found = self.files.run(start, durable, &mut advance, &others)?;
         if found.is_empty() {
             schedule.note_passed(wall_ms());
         } else {

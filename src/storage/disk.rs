@@ -136,9 +136,11 @@ fn open_past_cache(options: &mut OpenOptions, path: &Path) -> Option<io::Result<
     }
 }
 
-/// Whether the disk itself has failed to return bytes.
+/// Whether the disk itself has failed to return bytes. For a direct read, Linux reports a bad sector as ENODATA, and a
+/// failed integrity check as EILSEQ.
 pub(crate) fn is_medium_error(error: &io::Error) -> bool {
-    rustix::io::Errno::from_io_error(error) == Some(rustix::io::Errno::IO)
+    use rustix::io::Errno;
+    Errno::from_io_error(error).is_some_and(|errno| [Errno::IO, Errno::NODATA, Errno::ILSEQ].contains(&errno))
 }
 
 /// Reads any range of a file that accepts only reads of whole blocks.

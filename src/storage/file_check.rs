@@ -12,7 +12,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use raftctl_raft::LogId;
+use raftctl_raft::{Index, LogId};
 
 use self::rules::{Cursor, Part};
 pub use self::slow_disk::Pace;
@@ -26,6 +26,9 @@ use crate::{check_record, hard_state, in_use, snapshot, starts, witness_seen};
 /// Maximum number of damaged files of which a copy is kept, and the size of each copy.
 const EVIDENCE_FILES_MAX: usize = 2;
 const EVIDENCE_BYTES_MAX: u64 = 64 << 20;
+
+/// Maximum number of readings. Damage can move, as when the node writes behind a lost end of its log.
+const READINGS_MAX: usize = 3;
 
 const EVIDENCE_ENDING: &str = ".damaged";
 
@@ -64,13 +67,15 @@ impl FileCheck {
     }
 
     /// Checks the small files, and the others from `cursor` on. `advance` gets each cursor before which all is intact.
-    /// `others` checks the files that only the caller understands.
+    /// The node has synced its log up to the committed entry `durable`. `others` checks the files that only the caller
+    /// understands.
     ///
     /// # Errors
     /// A file cannot be read for a reason that says nothing about its content, such as a permission.
     pub fn run(
         &self,
         mut cursor: Cursor,
+        durable: Index,
         advance: &mut dyn FnMut(Cursor),
         others: &dyn Fn(&dyn Disk) -> Vec<Finding>,
     ) -> io::Result<Vec<Finding>> {
@@ -78,14 +83,20 @@ impl FileCheck {
             let mut found = self.small_files();
             found.extend(others(self.disk.as_ref()));
             let snapshots = self.snapshots(&mut cursor, advance);
-            let log = self.log(&mut cursor, advance);
+            let log = self.log(&mut cursor, durable, advance);
             self.disk.take_failure()?;
             io::Result::Ok([found, snapshots?, log?].concat())
         };
-        let first = read()?;
-        let mut second = if first.is_empty() { Vec::new() } else { read()? };
-        second.retain(|finding| first.iter().any(|other| finding.is_same_place(other)));
-        Ok(second)
+        let mut earlier: Vec<Finding> = Vec::new();
+        for _ in 0..READINGS_MAX {
+            let is_repeated = |finding: &Finding| earlier.iter().any(|other| finding.is_same_place(other));
+            let (repeated, new): (Vec<Finding>, Vec<Finding>) = read()?.into_iter().partition(is_repeated);
+            if !repeated.is_empty() || new.is_empty() {
+                return Ok(repeated);
+            }
+            earlier = new;
+        }
+        Ok(Vec::new())
     }
 
     /// Checks one snapshot.
@@ -155,21 +166,30 @@ impl FileCheck {
         Ok(found)
     }
 
-    fn log(&self, cursor: &mut Cursor, advance: &mut dyn FnMut(Cursor)) -> io::Result<Vec<Finding>> {
-        let log_dir = layout::log_dir(&self.data_dir);
-        // By their names: damage of a snapshot is a finding of its own, and no reason to discard a segment.
+    /// The end of the newest snapshot, by its name. Damage of a snapshot is a finding of its own, and no reason to
+    /// discard a segment.
+    fn covered(&self) -> io::Result<Index> {
         let snapshots = snapshot::list(self.disk.as_ref(), &layout::snapshot_dir(&self.data_dir))?;
-        let covered = Some(snapshots.last().map(|last| last.index).unwrap_or_default());
+        Ok(snapshots.last().map(|last| last.index).unwrap_or_default())
+    }
+
+    fn log(&self, cursor: &mut Cursor, durable: Index, advance: &mut dyn FnMut(Cursor)) -> io::Result<Vec<Finding>> {
+        let log_dir = layout::log_dir(&self.data_dir);
+        let covered = Some(self.covered()?);
         let keeps_room = in_use::keeps_room(self.disk.as_ref(), &self.data_dir)?;
         let known = Known { covered, keeps_room, with_kept: true, ..Known::default() };
         let mut found: Vec<Finding> = Vec::new();
+        let (mut last, mut newest) = (Index(0), None);
         for item in reader::walk_directory(self.disk.clone(), &log_dir, known, None)?.starting_at(cursor.entry) {
             match item {
                 Item::Segment(segment) if found.is_empty() => {
+                    last = segment.header.first.prev();
                     // The next walk begins with the segment before this one, so that it checks the link between them.
-                    cursor.entry = cursor.entry.max(segment.header.first.prev());
+                    cursor.entry = cursor.entry.max(last);
                     advance(*cursor);
+                    newest = Some(segment);
                 }
+                Item::Record { header, .. } => last = header.id.index,
                 Item::Damage(damage) => {
                     self.disk.take_failure()?;
                     let file = self.disk.locate(&damage.file);
@@ -181,6 +201,16 @@ impl FileCheck {
                 }
                 _ => {}
             }
+        }
+        // Writes that the disk has dropped leave zeros, which look like the end of the log.
+        if found.is_empty() && last < durable && self.covered()? < durable {
+            let cause = format!("the log ends with entry {last}, but the node has written entries up to {durable}");
+            found.push(match newest {
+                Some(segment) => {
+                    Finding::new(Part::Segment(segment.header.sequence), self.disk.locate(&segment.file), cause)
+                }
+                None => Finding::new(Part::Other, log_dir, cause),
+            });
         }
         Ok(found)
     }

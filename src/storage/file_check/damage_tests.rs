@@ -31,15 +31,15 @@ fn work(world: &mut World) {
 }
 
 /// These nodes have no `node.yaml`.
-fn check(data: &Path, cursor: Cursor, pace: Pace) -> (Vec<Part>, Cursor) {
+fn check(data: &Path, cursor: Cursor, durable: Index, pace: Pace) -> (Vec<Part>, Cursor) {
     let mut reached = cursor;
     let check = FileCheck::new(Arc::new(RealDisk), disk::parent(data), pace);
-    let found = check.run(cursor, &mut |cursor| reached = cursor, &|_| Vec::new()).unwrap();
+    let found = check.run(cursor, durable, &mut |cursor| reached = cursor, &|_| Vec::new()).unwrap();
     (found.iter().filter(|one| !one.file.ends_with("node.yaml")).map(|one| one.part).collect(), reached)
 }
 
 fn damaged(world: &World) -> Vec<Part> {
-    check(&world.data(), Cursor::default(), Arc::new(|_| Ok(()))).0
+    check(&world.data(), Cursor::default(), world.log.last(), Arc::new(|_| Ok(()))).0
 }
 
 fn files_of(world: &World) -> Vec<PathBuf> {
@@ -92,6 +92,27 @@ fn damage_in_any_file_is_found_and_the_node_starts_after_its_repair() {
 }
 
 #[test]
+fn writes_that_the_disk_has_dropped_are_found_and_repaired_from_memory() {
+    let mut world = World::new();
+    world.append(1, 1);
+    let file = layout::log_dir(&world.data()).join(world.segments().pop().unwrap());
+    let before = fs::read(&file).unwrap();
+    world.append(1, 1);
+    RealDisk.open_for_writing(&file).unwrap().write_at(&before, 0).unwrap();
+    let [part @ Part::Segment(_)] = damaged(&world)[..] else { panic!("the log has lost its end") };
+    repair(&mut world, part).unwrap();
+    assert_eq!(damaged(&world), []);
+    world.append(1, 1);
+    world.check();
+}
+
+#[test]
+fn a_bad_sector_is_damage_under_each_of_its_names() {
+    let is_damage = |code| disk::is_medium_error(&io::Error::from_raw_os_error(code));
+    assert_eq!([libc::EIO, libc::ENODATA, libc::EILSEQ, libc::EINVAL].map(is_damage), [true, true, true, false]);
+}
+
+#[test]
 fn a_power_loss_during_a_repair_loses_no_entry() {
     for changes in 0.. {
         let mut world = World::new();
@@ -116,7 +137,7 @@ fn a_power_loss_during_a_repair_loses_no_entry() {
 fn writes_truncations_and_compactions_between_any_two_reads_are_no_damage() {
     for every in [1, 2, 5, 11] {
         let world = world();
-        let data = world.data();
+        let (data, durable) = (world.data(), world.log.last());
         let shared = Mutex::new((world, 0));
         let pace = move |_| {
             let (world, reads) = &mut *shared.lock().unwrap();
@@ -130,14 +151,14 @@ fn writes_truncations_and_compactions_between_any_two_reads_are_no_damage() {
             }
             Ok(())
         };
-        assert_eq!(check(&data, Cursor::default(), Arc::new(pace)).0, [], "after every {every} reads");
+        assert_eq!(check(&data, Cursor::default(), durable, Arc::new(pace)).0, [], "after every {every} reads");
     }
 }
 
 #[test]
 fn a_check_continues_at_its_cursor_which_never_passes_damage() {
     let world = world();
-    let from = |cursor| check(&world.data(), cursor, Arc::new(|_| Ok(())));
+    let from = |cursor| check(&world.data(), cursor, world.log.last(), Arc::new(|_| Ok(())));
     let (_, end) = from(Cursor::default());
     flip(&layout::kept_dir(&world.data()).join(layout::segment_name(1, Index(1))), 5_000);
     assert_eq!(from(end).0, []);
@@ -149,7 +170,7 @@ fn a_refused_read_is_neither_damage_nor_a_pass() {
     let world = world();
     let pace = Arc::new(|_| Err(io::ErrorKind::PermissionDenied.into()));
     let check = FileCheck::new(Arc::new(RealDisk), disk::parent(&world.data()), pace);
-    assert!(check.run(Cursor::default(), &mut |_| {}, &|_| Vec::new()).is_err());
+    assert!(check.run(Cursor::default(), Index(0), &mut |_| {}, &|_| Vec::new()).is_err());
 }
 
 #[test]
