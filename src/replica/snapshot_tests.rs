@@ -221,6 +221,24 @@ fn a_node_that_cannot_write_snapshots_tries_again_less_and_less_often() {
 }
 
 #[test]
+fn a_backup_during_writes_takes_one_snapshot_and_a_later_one_another() {
+    for has_later_backup in [false, true] {
+        let (mut world, leader) = led(Limits { snapshot_every_entries: 1_000, ..limits() });
+        world.node(leader).is_worker_slow = true;
+        let mut asked = Vec::new();
+        for _ in 0..=u8::from(has_later_backup) {
+            let at_least = world.replica(leader).core().commit();
+            asked.push(world.ask(leader, RequestBody::Snapshot { at_least }));
+            write(&mut world, leader, 3);
+        }
+        world.node(leader).is_worker_slow = false;
+        world.pass(SECOND);
+        assert_eq!(world.node(leader).taken, asked.len());
+        assert!(asked.into_iter().all(|request| matches!(world.answer(leader, request), Some(Answer::Snapshot(_)))));
+    }
+}
+
+#[test]
 fn a_client_is_told_that_no_snapshot_could_be_written_and_may_ask_again() {
     let (mut world, leader) = led(Limits { snapshot_every_entries: 1_000, ..limits() });
     write(&mut world, leader, 5);

@@ -73,7 +73,8 @@ impl Snapshots {
         if let Some(newest) = self.readable(core).map(SnapshotMeta::id) {
             self.backups.offer(newest, answers);
         }
-        if self.backups.lack_snapshot(applied) {
+        // The snapshot that is being taken may be enough.
+        if self.backups.lack_snapshot(applied) && !self.is_taking() {
             self.request();
         }
     }
