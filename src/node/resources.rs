@@ -90,7 +90,11 @@ impl EventLoop {
         let memory = memory.map(|MemoryRoom { limit, needed_bytes, .. }| match self.memory.is_low() {
             true => {
                 let message = format!("{called} has too little memory for new entries: {limit}");
-                let fix = "give the node more memory, or delete keys; deletes are still accepted";
+                // A follower that has stopped storing entries would have to apply the missing ones before any deletion.
+                let fix = match self.replica.is_leader() {
+                    true => "give the node more memory, or delete keys; deletes are still accepted",
+                    false => "give the node more memory",
+                };
                 Problem::new(MEMORY_SHORT, Severity::Error, name, message, fix)
             }
             false => {

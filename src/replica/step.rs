@@ -187,7 +187,7 @@ impl Replica {
             Input::ProgramStateFetched(result) => program.take_fetched_state(now, result, snapshots, out),
             Input::DiskLow(is_low) => self.take_disk_low(now, is_low),
             Input::DiskOut(is_out) => members.take_disk_out(is_out),
-            Input::Memory(left) => members.take_memory_left(left),
+            Input::Memory(left) => members.take_memory_left(now, left),
             Input::PeerDown(peer) => self.take_peer_down(now, peer),
             Input::PeerGone(peer) => self.take_peer_gone(now, peer),
             Input::MachineSilent(peer) => core.machine_silent(now, peer),

@@ -73,6 +73,14 @@ impl Members {
         }
     }
 
+    /// The voter with the longest log among those that `is_better`. A transfer stops all writes until its target has the
+    /// whole log, so the target must have all committed entries already.
+    pub(super) fn successor(&self, now: Time, core: &Core, is_better: impl Fn(NodeId) -> bool) -> Option<NodeId> {
+        let candidates =
+            core.peers().filter(|peer| self.can_take_over(now, peer.id, core) && peer.counted >= core.commit());
+        candidates.filter(|peer| is_better(peer.id)).max_by_key(|peer| peer.matched).map(|peer| peer.id)
+    }
+
     /// Transfers the leadership to another node if this one has to stop. Tries again after a failed attempt.
     pub(super) fn hand_over(&mut self, now: Time, core: &mut Core) {
         if self.leadership.hand_over != HandOver::Asked || !core.is_leader() || core.transferring_to().is_some() {

@@ -101,19 +101,19 @@ impl Members {
         if !is_due || now < self.low_disk.next_transfer || !self.may_transfer(core) {
             return;
         }
-        let (config, own) = (core.config(), core.id());
-        let stores = |id: NodeId| id != own && self.contact_reports.has_room(id) && self.is_heard(now, id, core);
+        let stores = |id: NodeId| self.stores_entries(now, id, core);
         let can_go_on_alone = |id: &NodeId| self.contact_reports.witness_of(*id).is_some_and(|report| report.is_usable);
-        let is_enough = |id: NodeId| reached(config, Some(id).filter(can_go_on_alone), stores);
-        // A transfer stops all writes until its target has the whole log, so the target must be nearly there.
-        let candidates =
-            core.peers().filter(|peer| self.can_take_over(now, peer.id, core) && peer.counted >= core.commit());
-        let target = candidates.filter(|peer| stores(peer.id) && is_enough(peer.id)).max_by_key(|peer| peer.matched);
-        if let Some(target) = target.map(|peer| peer.id) {
+        let is_enough = |id: NodeId| reached(core.config(), Some(id).filter(can_go_on_alone), stores);
+        if let Some(target) = self.successor(now, core, |id| stores(id) && is_enough(id)) {
             // If the core refuses, this node tries again after the pause.
             let _ = core.transfer(now, Some(target));
             self.low_disk.next_transfer = now + TRANSFER_PAUSE;
         }
+    }
+
+    /// Whether another member is heard, and has room on its disk.
+    pub(super) fn stores_entries(&self, now: Time, id: NodeId, core: &Core) -> bool {
+        id != core.id() && self.contact_reports.has_room(id) && self.is_heard(now, id, core)
     }
 
     /// Whether there is no room for a client's write.

@@ -2,18 +2,29 @@
 //! the memory for it is killed, starts, and is killed again. So a leader refuses entries that make the state grow while
 //! it has little memory left, or while no majority of the voters has more. A follower must be able to apply committed
 //! entries: it stores all entries until it is nearly out of memory, and then reacts as to a full disk (`low_disk`).
+//! A leader with little memory hands over if the other voters can commit without it.
 //!
 //! Each node has every entry in flight in memory several times. So a leader limits the entries in flight before it
 //! begins to refuse any: those that it has accepted must still fit on every node.
 
+use core::time::Duration;
+
 use raftctl_kv::api::judgement::spare;
 use raftctl_kv::api::problems::{MEMORY_SHORT, Problem, Severity};
 use raftctl_kv::api::{MEMORY_REASON, Refused};
-use raftctl_raft::quorum::halves;
-use raftctl_raft::{Core, NodeId};
+use raftctl_raft::quorum::{halves, reached};
+use raftctl_raft::{Core, NodeId, Time};
 
 use super::Members;
 use super::low_disk::{is_deletion, is_renewal, is_small};
+
+/// Time for which a leader is short of memory before it hands over. Nodes of the same size report their shortage meanwhile.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// Bounds of the pause after a transfer. It doubles each time, because the load that has caused a shortage may follow the
+/// leader.
+const TRANSFER_PAUSE_MIN: Duration = Duration::from_secs(2);
+const TRANSFER_PAUSE_MAX: Duration = Duration::from_mins(5);
 
 /// The memory that a node has left, by its own judgement.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -33,6 +44,9 @@ pub(super) struct LowMemory {
     own: MemoryLeft,
     /// Members that report that they have little left.
     peers: Vec<NodeId>,
+    short_since: Option<Time>,
+    transfer_pause: Duration,
+    next_transfer: Time,
 }
 
 impl LowMemory {
@@ -42,8 +56,26 @@ impl LowMemory {
 }
 
 impl Members {
-    pub(crate) fn take_memory_left(&mut self, left: MemoryLeft) {
+    pub(crate) fn take_memory_left(&mut self, now: Time, left: MemoryLeft) {
+        let is_short = matches!(left, MemoryLeft::Little { .. } | MemoryLeft::Out { .. });
+        self.low_memory.short_since = self.low_memory.short_since.or(Some(now)).filter(|_| is_short);
         self.low_memory.own = left;
+    }
+
+    /// Hands the leadership to another voter, if those with memory and disk space are a quorum.
+    pub(super) fn hand_over_without_memory(&mut self, now: Time, core: &mut Core) {
+        let LowMemory { short_since, next_transfer, transfer_pause, peers, .. } = &self.low_memory;
+        if short_since.is_none_or(|since| now < (since + PATIENCE).max(*next_transfer)) || !self.may_transfer(core) {
+            return;
+        }
+        let has_room = |id: NodeId| self.stores_entries(now, id, core) && !peers.contains(&id);
+        let target = self.successor(now, core, |id| has_room(id) && reached(core.config(), None, has_room));
+        if target.is_some_and(|target| core.transfer(now, Some(target)).is_ok()) {
+            let is_repeated = now < *next_transfer + TRANSFER_PAUSE_MAX;
+            let pause = if is_repeated { *transfer_pause * 2 } else { Duration::ZERO };
+            let pause = pause.clamp(TRANSFER_PAUSE_MIN, TRANSFER_PAUSE_MAX);
+            (self.low_memory.transfer_pause, self.low_memory.next_transfer) = (pause, now + pause);
+        }
     }
 
     /// Updates the list of members with little memory from their reports.
@@ -114,7 +146,6 @@ impl Members {
 
 #[cfg(test)]
 mod tests {
-    use core::time::Duration;
     use std::collections::BTreeMap;
 
     use raftctl_kv::api::{Answer, RequestBody};
@@ -169,6 +200,48 @@ mod tests {
         assert!(is_written(&mut world, leader, deletion));
         world.step(leader, Input::Memory(MemoryLeft::Enough));
         assert_eq!(refused(&mut world, leader), None);
+    }
+
+    /// Lets each node know that these lack memory.
+    fn report_shortage(world: &mut World, short: &[u64]) {
+        for id in 1..=3 {
+            let own = |id: u64| {
+                let lacks_memory = short.contains(&id);
+                (NodeId(id), vec![Contact { id: NodeId(id), has_room: Some(true), lacks_memory, ..Contact::default() }])
+            };
+            world.step(id, Input::Contacts((1..=3).map(own).collect()));
+            let little = MemoryLeft::Little { because: String::new() };
+            world.step(id, Input::Memory(if short.contains(&id) { little } else { MemoryLeft::Enough }));
+        }
+    }
+
+    fn leader_of(world: &mut World) -> u64 {
+        (1..=3).find(|id| world.replica(*id).is_leader()).expect("a transfer is quick")
+    }
+
+    #[test]
+    fn a_leader_with_little_memory_hands_over_once_a_quorum_has_more() {
+        let (mut world, leader) = World::led();
+        report_shortage(&mut world, &[leader, leader % 3 + 1]);
+        world.pass(3 * PATIENCE);
+        assert_eq!(leader_of(&mut world), leader, "another leader would refuse writes too");
+        report_shortage(&mut world, &[leader]);
+        world.pass(PATIENCE);
+        let next = leader_of(&mut world);
+        assert_eq!((next == leader, refused(&mut world, next)), (false, None));
+    }
+
+    #[test]
+    fn a_shortage_that_follows_the_leader_causes_ever_fewer_transfers() {
+        let (mut world, mut leader) = World::led();
+        let mut transfers = [0; 4];
+        for second in 0..240 {
+            report_shortage(&mut world, &[leader]);
+            world.pass(SECOND);
+            let before = core::mem::replace(&mut leader, leader_of(&mut world));
+            transfers[second / 60] += u32::from(before != leader);
+        }
+        assert!(transfers[0] > 3 && transfers[3] <= 3, "in each minute: {transfers:?}");
     }
 
     /// From some versions on, the state needs more room.

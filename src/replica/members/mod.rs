@@ -88,6 +88,7 @@ impl Members {
         self.hand_over(now, core);
         self.hand_over_out_of_reach(now, core);
         self.hand_over_without_room(now, core);
+        self.hand_over_without_memory(now, core);
         self.hand_over_when_slow(now, core);
     }
 
