@@ -130,7 +130,9 @@ pub fn columns(entry: &StoredEntry) -> String {
 /// Columns wide enough for most logs. Lines are printed as they are read, so the widest cell is not known.
 fn aligned(index: &str, term: &str, time: &str, author: &str, kind: &str) -> String {
     // `format!` pads one character at a time.
-    let padding = |cell: &str, width: usize| &BLANKS[..width.saturating_sub(cell.chars().count())];
+    // This check is quicker than counting the characters.
+    let length = |cell: &str| if cell.is_ascii() { cell.len() } else { cell.chars().count() };
+    let padding = |cell: &str, width: usize| &BLANKS[..width.saturating_sub(length(cell))];
     let mut line = String::with_capacity(USUAL_LINE_BYTES);
     for (number, width) in [(index, 8), (term, 5)] {
         line.extend([padding(number, width), number, "  "]);
