@@ -115,7 +115,7 @@ mod tests {
             0..3 => Err(StateQueryError::Damaged),
             _ => service.turn.position(consistency, least).await,
         };
-        assert!(service.reads.view(true, |consistency, least| read(consistency, least)).await.is_ok());
+        assert!(service.reads.view(true, read).await.is_ok());
     }
 
     #[test]
