@@ -104,7 +104,14 @@ def watch(revision: int) -> None:
 
 
 def renew(lease: etcd3gw.Lease) -> None:
-    while retry(lambda client: etcd3gw.Lease(lease.id, client).refresh()) > 0:
+    def refresh(client: Etcd3Client) -> int:
+        response = client.post(client.get_url("/lease/keepalive"), json={"ID": lease.id})
+        # A stream reports errors with the status 200, which the library's `refresh` does not expect.
+        if "result" not in response:
+            raise Etcd3Exception(str(response))
+        return int(response["result"].get("TTL", 0))
+
+    while retry(refresh) > 0:
         time.sleep(10)
     fail("lost the lock")
 

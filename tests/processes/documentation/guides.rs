@@ -112,19 +112,19 @@ fn all_programs_survive_a_partition_of_their_node() {
     holders.iter().for_each(|holder| holder.expect("locked"));
     let mut waiters = start_all("waiter");
     let before = queues();
-    let mut all_see = |line: &str| {
+    let all_see = |holders: &mut [Program], line: &str| {
         holders.iter_mut().for_each(|holder| holder.add_ones(1));
         holders.iter().chain(&waiters).for_each(|program| program.expect(line));
     };
-    all_see("watched: 1");
+    all_see(&mut holders, "watched: 1");
     open_port(0);
     open_port(1);
 
     // A new leader would extend the leases by itself.
     make_leader(&home, "n1");
     home.ok(&["cluster", "isolate", "n3"]);
-    wait_for_renewals(&home, &before.concat());
-    all_see("watched: 2");
+    wait_for_renewals(&home, &before.concat(), || holders.iter().chain(&waiters).map(|one| one.errors()).collect());
+    all_see(&mut holders, "watched: 2");
     assert!(queues().iter().zip(&before).all(|(now, before)| now[0] == before[0]), "each lock has kept its holder");
     for (holder, waiter) in holders.iter_mut().zip(&mut waiters) {
         drop(holder.process.stdin.take());
@@ -137,14 +137,17 @@ fn all_programs_survive_a_partition_of_their_node() {
 }
 
 /// Waits until the time left of each lock key's lease has risen.
-fn wait_for_renewals(home: &Home, keys: &[String]) {
+fn wait_for_renewals(home: &Home, keys: &[String], errors: impl Fn() -> String) {
     let id = |key: &String| format!("{:0>16}", key.rsplit('/').next().unwrap());
     let mut unrenewed: Vec<_> = keys.iter().map(|key| (id(key), u64::MAX)).collect();
     wait_until("all leases are renewed", || {
         let listed = home.json(&["leases", "list"]);
         unrenewed.retain_mut(|(id, earlier_ms)| {
             let lease = listed["leases"].as_array().unwrap().iter().find(|lease| lease["lease"] == *id);
-            let left_ms = lease.expect("no lease expires")["left_ms"].as_u64().unwrap();
+            let left_ms =
+                lease.unwrap_or_else(|| panic!("lease {id} of {keys:?} has expired: {}", errors()))["left_ms"]
+                    .as_u64()
+                    .unwrap();
             left_ms <= std::mem::replace(earlier_ms, left_ms)
         });
         unrenewed.is_empty()
