@@ -14,7 +14,8 @@ use raftctl_observe::{Level, Log};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::grpc::{header, time_allowed};
+use crate::grpc::time_allowed;
+use crate::http::header;
 use crate::logins::AUTHENTICATE;
 use crate::service::RANGE_STREAM;
 use crate::streams::Stream;

@@ -7,7 +7,8 @@ use core::time::Duration;
 use bytes::{BufMut as _, Bytes, BytesMut};
 use hyper::body::Incoming;
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
-use hyper::{Request, Response, Version};
+use hyper::http::request::Parts;
+use hyper::{Response, Version};
 use prost::Message;
 use raftctl_etcd_protocol::Failure;
 use raftctl_observe::MeteredCall;
@@ -17,7 +18,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::draining::{RetryToken, Tolerated};
 use crate::gzip;
-use crate::http::{Body, Connection};
+use crate::http::{Body, Connection, header};
 use crate::memory::{AnswerRoom, Encoding, MEMORY_WAIT_MAX};
 use crate::requests::Requests;
 use crate::service::{Answer, Call, Service};
@@ -38,19 +39,13 @@ pub fn is_call(headers: &HeaderMap) -> bool {
     headers.get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"))
 }
 
-/// The first header with this name, which must be in lower case. A call has few headers, so comparing their names is
-/// several times cheaper than `HeaderMap::get`, which checks and hashes the name first.
-pub fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a HeaderValue> {
-    headers.iter().find(|(own, _)| own.as_str() == name).map(|(_, value)| value)
-}
-
 /// Answers a call. A failed call has only a status.
-pub async fn respond(connection: &Connection, request: Request<Incoming>) -> Response<Body> {
-    let path = request.uri().path().trim_start_matches('/');
+pub async fn respond(connection: &Connection, head: &Parts, body: Incoming) -> Response<Body> {
+    let path = head.uri.path().trim_start_matches('/');
     let mut metered = connection.service.meter_call(path);
-    let (tolerated, token) = (Tolerated::by_grpc(path, request.headers()), RetryToken::default());
+    let (tolerated, token) = (Tolerated::by_grpc(path, &head.headers), RetryToken::default());
     let answer = {
-        let answer = pin!(answer(connection, request, tolerated, &token, &mut metered));
+        let answer = pin!(answer(connection, head, body, tolerated, &token, &mut metered));
         connection.service.draining.or_refuse(tolerated, &token, answer).await
     };
     end_call(metered, answer.as_ref().err());
@@ -78,16 +73,16 @@ pub fn end_call(metered: Option<MeteredCall>, failure: Option<&Failure>) {
 /// A stream takes `metered`, because it ends later.
 async fn answer(
     connection: &Connection,
-    request: Request<Incoming>,
+    head: &Parts,
+    body: Incoming,
     tolerated: Tolerated,
     token: &RetryToken,
     metered: &mut Option<MeteredCall>,
 ) -> Result<Body, Failure> {
     let Connection { service, caller, progress, new_calls, wrote_in, .. } = connection;
-    if request.version() != Version::HTTP_2 {
+    if head.version != Version::HTTP_2 {
         return Err(Failure::garbled("gRPC needs HTTP/2"));
     }
-    let (head, body) = request.into_parts();
     let path = head.uri.path().trim_start_matches('/');
     let open = service.open_call(path, progress.open_requests())?;
     let caller_right = service.admit(path, caller)?;
@@ -107,8 +102,10 @@ async fn answer(
         return Err(failure);
     }
     let bytes_max = login.request_bytes_max(REQUEST_BYTES_MAX);
-    let message = service.read_body(&login, body, (Encoding::Grpc, bytes_max + PREFIX_BYTES), deadline);
-    let mut request = timeout_at(deadline, message).await.unwrap_or(Err(Failure::TIMED_OUT))?;
+    let mut request = {
+        let message = pin!(service.read_body(&login, body, (Encoding::Grpc, bytes_max + PREFIX_BYTES), deadline));
+        timeout_at(deadline, message).await.unwrap_or(Err(Failure::TIMED_OUT))?
+    };
     if gzip::is_compressed(&request.0) {
         let inflated = Box::pin(timeout_at(deadline, service.inflate(&login, request, bytes_max, deadline)));
         request = inflated.await.unwrap_or(Err(Failure::TIMED_OUT))?;

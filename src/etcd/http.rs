@@ -1,4 +1,4 @@
-//! Requests over HTTP: passes most on to `grpc`, `json` and `plain`, and answers those for a few pages itself.
+//! Requests over HTTP: passes most on to `json` and `plain`, and answers those for a few pages itself.
 
 use core::convert::Infallible;
 use core::pin::Pin;
@@ -192,13 +192,15 @@ pub struct Connection {
     pub websocket: websocket::Slot,
 }
 
-/// Answers any request.
+/// The first header with this name, which must be in lower case. A call has few headers, so comparing their names is
+/// several times cheaper than `HeaderMap::get`, which checks and hashes the name first.
+pub fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a HeaderValue> {
+    headers.iter().find(|(own, _)| own.as_str() == name).map(|(_, value)| value)
+}
+
+/// Answers any request that is no gRPC call.
 pub async fn respond(connection: &Connection, request: Request<Incoming>) -> Response<Body> {
-    if grpc::is_call(request.headers()) {
-        return grpc::respond(connection, request).await;
-    }
-    // Boxed, because this future is large: without the box, each gRPC call would need as much memory for its own.
-    let mut response = Box::pin(respond_plainly(connection, request)).await;
+    let mut response = respond_plainly(connection, request).await;
     let headers = response.headers_mut();
     // A browser must never treat stored data as a page or a script.
     headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));

@@ -30,7 +30,7 @@ use ring::digest::{SHA256, digest};
 use tokio::time::timeout;
 
 use crate::access::{Caller, Certified};
-use crate::grpc::header;
+use crate::http::header;
 use crate::login_queue::Place;
 use crate::memory::WaitingWindow;
 use crate::service::{CALL_TIME_MAX, Service};

@@ -36,7 +36,7 @@ use crate::cork::CorkedStream;
 use crate::http::{self, Body, Connection};
 use crate::progress::{HEAD_TIME_MAX, ObservedStream, Progress};
 use crate::service::{CALLS_MAX, Service};
-use crate::websocket;
+use crate::{grpc, websocket};
 
 /// Maximum number of connections at a time; further ones are refused, also when they would take descriptors that are
 /// reserved for the node.
@@ -282,8 +282,13 @@ fn respond(
     if let Some(principal) = shared.caller.login.principal() {
         shared.service.principals.note_use(principal);
     }
+    // hyper copies each call's future, so it must be small. It has the head only once, and boxes other requests.
+    let (head, body) = request.into_parts();
     async move {
-        let mut response = http::respond(&shared, request).await;
+        let mut response = match grpc::is_call(&head.headers) {
+            true => grpc::respond(&shared, &head, body).await,
+            false => Box::pin(http::respond(&shared, Request::from_parts(head, body))).await,
+        };
         response.body_mut().set_request(open);
         Ok(response)
     }

@@ -1,6 +1,7 @@
 //! The supported methods: each reads its request, gets data from the event loop or sends a write to the leader, and
 //! builds its answer.
 
+use core::pin::pin;
 use core::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
 use core::time::Duration;
 use std::io;
@@ -251,7 +252,7 @@ impl Service {
         let answer = match call.path {
             // `put` respects the deadline itself.
             "etcdserverpb.KV/Put" => Ok(answered(self.put(call, decode(request)).await).map(Answer::of_write)),
-            "etcdserverpb.KV/Range" => timeout_at(call.deadline, self.range(call, decode(request))).await,
+            "etcdserverpb.KV/Range" => timeout_at(call.deadline, pin!(self.range(call, decode(request)))).await,
             // Boxed, because these futures are larger, and each call would take their size.
             "etcdserverpb.KV/Txn" => timeout_at(call.deadline, Box::pin(self.txn(call, decode(request)))).await,
             "etcdserverpb.KV/DeleteRange" => {

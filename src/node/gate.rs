@@ -42,7 +42,10 @@ impl Gate {
 
     /// Notes that the identity with this name uses the node.
     pub(crate) fn note_present(&self, name: Option<&str>) -> Limited {
-        let now = self.now();
+        self.note_present_at(self.now(), name)
+    }
+
+    fn note_present_at(&self, now: Time, name: Option<&str>) -> Limited {
         let mut contention = self.contention.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(name) = name {
             contention.note(now, name);
@@ -56,26 +59,31 @@ impl Gate {
 
     /// Waits until the work may begin. Cancel safe.
     pub async fn enter(self: &Arc<Self>, principal: &Principal, work: Work) -> Pass {
-        if !work.is_among(self.note_present(Some(&principal.name))) {
+        let now = self.now();
+        if !work.is_among(self.note_present_at(now, Some(&principal.name))) {
             return Pass::default();
         }
-        let (sender, pass) = oneshot::channel();
-        {
+        let pass = {
             let mut waiting = self.waiting();
+            if let Some(ticket) = waiting.scheduler.try_begin(now, principal.identity(), work) {
+                return Pass { held: Some((Arc::clone(self), ticket)), answer_cost: None };
+            }
+            let (sender, pass) = oneshot::channel();
             waiting.arrivals += 1;
             if waiting.arrivals.is_multiple_of(SWEEP_EVERY) {
                 waiting.scheduler.retain(|sender| !sender.is_closed());
             }
             waiting.scheduler.push(principal.identity(), work, sender);
-        }
-        self.release();
+            pass
+        };
+        self.release(now);
         pass.await.expect("only calls that have given up are dropped")
     }
 
-    fn release(self: &Arc<Self>) {
+    fn release(self: &Arc<Self>, now: Time) {
         loop {
             // Sending may drop a pass, which takes the lock.
-            let next = self.waiting().scheduler.pop(self.now());
+            let next = self.waiting().scheduler.pop(now);
             let Some((ticket, sender)) = next else { return };
             // Dropping the pass of each call that has given up would recurse as deep as the queue is long.
             if let Err(mut unwanted) = sender.send(Pass { held: Some((Arc::clone(self), ticket)), answer_cost: None }) {
@@ -99,17 +107,18 @@ impl Pass {
         self.answer_cost = Some(answer_bytes);
     }
 
-    fn end(&mut self) -> Option<Arc<Gate>> {
+    fn end(&mut self) -> Option<(Arc<Gate>, Time)> {
         let (gate, ticket) = self.held.take()?;
-        gate.waiting().scheduler.end(gate.now(), ticket, self.answer_cost);
-        Some(gate)
+        let now = gate.now();
+        gate.waiting().scheduler.end(now, ticket, self.answer_cost);
+        Some((gate, now))
     }
 }
 
 impl Drop for Pass {
     fn drop(&mut self) {
-        if let Some(gate) = self.end() {
-            gate.release();
+        if let Some((gate, now)) = self.end() {
+            gate.release(now);
         }
     }
 }

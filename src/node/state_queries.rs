@@ -205,8 +205,9 @@ impl StateHandle {
     /// As `position`. `TimedOut` if this node has not applied `at_least` in time.
     pub async fn changes(&self, after: Index, at_least: Index) -> Result<View<Changes>, StateQueryError> {
         let mut view = self.changes_to_drain(after, at_least).await?;
-        let list = view.content.drain().collect();
-        (view.content.list, view.content.uncopied) = (list, None);
+        if view.content.uncopied.is_some() {
+            (view.content.list, view.content.uncopied) = (view.content.drain().collect(), None);
+        }
         Ok(view)
     }
 

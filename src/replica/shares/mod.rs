@@ -135,19 +135,21 @@ impl<T> Scheduler<T> {
         while let Some(key @ (identity, kind)) = self.ready.pop_front() {
             let flow = self.flows.get_mut(&key).expect("flows are never removed");
             flow.is_ready = false;
-            let lacks_place = kind == Kind::Query as usize && flow.open >= OPEN_QUERIES_MAX;
-            let is_limited = flow.waiting.front().is_some_and(|(work, _)| work.is_among(self.limited));
-            if is_limited && (lacks_place || flow.open_cost >= self.windows[kind].size(now)) {
-                continue;
-            }
-            let Some((mut work, request)) = flow.waiting.pop_front() else { continue };
-            work.cost += flow.answer_cost;
-            flow.open += 1;
-            flow.open_cost += work.cost;
+            let Some(&(work, _)) = flow.waiting.front() else { continue };
+            let Some(work) = flow.try_begin(now, work, self.limited, &mut self.windows[kind]) else { continue };
+            let (_, request) = flow.waiting.pop_front().expect("it was the first");
             flow.join(key, &mut self.ready);
             return Some((Ticket { identity, work, began: now }, request));
         }
         None
+    }
+
+    /// Begins a request that need not wait. The caller must `push` any other.
+    pub fn try_begin(&mut self, now: Time, identity: IdentityId, work: Work) -> Option<Ticket> {
+        let kind = work.kind as usize;
+        let flow = self.flows.get_mut(&(identity, kind)).filter(|flow| flow.waiting.is_empty())?;
+        let work = flow.try_begin(now, work, self.limited, &mut self.windows[kind])?;
+        Some(Ticket { identity, work, began: now })
     }
 
     /// Ends a request. `answer_cost` is none if the request was refused or given up, so that its time means nothing.
@@ -176,6 +178,18 @@ impl<T> Scheduler<T> {
 }
 
 impl<T> Flow<T> {
+    /// Counts the work as open if there is room for it, and returns it with the expected cost of its answer.
+    fn try_begin(&mut self, now: Time, mut work: Work, limited: Limited, window: &mut Window) -> Option<Work> {
+        let lacks_place = work.kind == Kind::Query && self.open >= OPEN_QUERIES_MAX;
+        if work.is_among(limited) && (lacks_place || self.open_cost >= window.size(now)) {
+            return None;
+        }
+        work.cost += self.answer_cost;
+        self.open += 1;
+        self.open_cost += work.cost;
+        Some(work)
+    }
+
     fn join(&mut self, key: FlowKey, ready: &mut VecDeque<FlowKey>) {
         if !self.is_ready && !self.waiting.is_empty() {
             self.is_ready = true;
