@@ -11,7 +11,7 @@
 use std::time::Duration;
 
 use raftctl_client::view::{ClusterReport, MemberView};
-use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::advice::{last_resort, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::judgement::MemberHealth;
 use raftctl_kv::state_machine::{Operation, Test};
@@ -322,7 +322,7 @@ fn held_by_another(report: &ClusterReport, node: &str, other: &Permit) -> Failur
     let cancel = raftctl("member allow-stop").with(&other.node).with("--cancel");
     refused(node)
         .cause(format!("{} has it for {}", other.holder, other.node))
-        .fix((format!("{wait}; if that caller will not stop {}: ", other.node), cancel))
+        .fix((format!("{wait}; if that caller will not stop {}: ", other.node), last_resort(cancel)))
 }
 
 /// The refusal for the only node on which the user's program works, if others should run it, too.

@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
+use raftctl_diagnostic::advice::same_command;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::{disk, layout};
 use rustix::fs::{Access, access};
@@ -69,7 +70,8 @@ pub fn check_output_file(path: &Path, may_replace: bool) -> Result<(), Failure> 
     refuse_special(path).map_err(|error| unwritable(path, &error))?;
     if !may_replace && path.exists() {
         let what = format!("{} already exists", path.display());
-        return Err(Failure::new(Code::Unwritable, what).fix("use --force to overwrite it"));
+        return Err(Failure::new(Code::Unwritable, what)
+            .fix(("use --force to overwrite it", same_command().with_flag("--force").implied())));
     }
     let directory = disk::parent(path);
     if directory.exists() && !directory.is_dir() {

@@ -4,6 +4,7 @@
 //! printer adds the rest: the cluster, and safeguards such as `--dry-run`.
 
 use core::fmt::{self, Debug, Display};
+use core::ops::Range;
 use std::borrow::Cow;
 use std::ffi::OsString;
 use std::sync::Arc;
@@ -124,6 +125,11 @@ impl SameCommand {
         self.changed(Change::Replace { old: old.into(), new: new.into() })
     }
 
+    /// For advice that only names the change, such as "use --yes". It adds no text, but scripts get the whole command.
+    pub fn implied(self) -> Advice {
+        Advice(vec![Part::Implied(self)])
+    }
+
     pub fn changes(&self) -> &[Change] {
         &self.0
     }
@@ -158,6 +164,27 @@ enum Part {
     Text(String),
     Line(CommandLine),
     Same(SameCommand),
+    Implied(SameCommand),
+    /// A command that needs no more options.
+    Written(String),
+    LastResort(Advice),
+}
+
+/// Marks the commands of an advice as right only under a condition that only the user can know.
+pub fn last_resort(advice: impl Into<Advice>) -> Advice {
+    Advice(vec![Part::LastResort(advice.into())])
+}
+
+/// A command in the text of an advice.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Mention {
+    /// Its bytes in the text; empty if the text only implies it.
+    pub range: Range<usize>,
+    pub line: String,
+    /// Whether it is the user's own command, with changes.
+    pub is_same: bool,
+    pub is_last_resort: bool,
 }
 
 impl Advice {
@@ -183,7 +210,11 @@ impl Advice {
 
     /// Its commands, except for the user's own.
     pub fn lines(&self) -> impl Iterator<Item = &CommandLine> {
-        self.0.iter().filter_map(|part| if let Part::Line(line) = part { Some(line) } else { None })
+        self.0.iter().flat_map(|part| match part {
+            Part::Line(line) => vec![line],
+            Part::LastResort(advice) => advice.lines().collect(),
+            _ => Vec::new(),
+        })
     }
 }
 
@@ -234,12 +265,50 @@ impl Wording {
 
     /// The text of an advice, with its commands written in this way.
     pub fn of(&self, advice: impl Into<Advice>) -> String {
+        self.with_mentions(advice).0
+    }
+
+    /// The text of an advice, and those of its commands that are values.
+    pub fn with_mentions(&self, advice: impl Into<Advice>) -> (String, Vec<Mention>) {
+        let (mut text, mut mentions) = (String::new(), Vec::new());
+        self.write(&advice.into(), false, &mut text, &mut mentions);
+        (text, mentions)
+    }
+
+    /// The advice with its commands written in this way, so that no other wording changes them.
+    pub fn complete(&self, advice: Advice) -> Advice {
         let part = |part: Part| match part {
-            Part::Text(text) => text,
-            Part::Line(line) => self.line.as_ref().map_or_else(|| line.to_string(), |write| write(&line)),
-            Part::Same(same) => self.same.as_ref().map_or_else(|| same.to_string(), |write| write(&same)),
+            Part::Line(line) => Part::Written(self.of(line)),
+            Part::LastResort(advice) => Part::LastResort(self.complete(advice)),
+            other => other,
         };
-        advice.into().0.into_iter().map(part).collect()
+        Advice(advice.0.into_iter().map(part).collect())
+    }
+
+    fn write(&self, advice: &Advice, is_last_resort: bool, text: &mut String, mentions: &mut Vec<Mention>) {
+        for part in &advice.0 {
+            let line = match part {
+                Part::Text(words) => {
+                    text.push_str(words);
+                    continue;
+                }
+                Part::LastResort(advice) => {
+                    self.write(advice, true, text, mentions);
+                    continue;
+                }
+                Part::Written(line) => line.clone(),
+                Part::Line(line) => self.line.as_ref().map_or_else(|| line.to_string(), |write| write(line)),
+                Part::Same(same) | Part::Implied(same) => {
+                    self.same.as_ref().map_or_else(|| same.to_string(), |write| write(same))
+                }
+            };
+            let start = text.len();
+            if !matches!(part, Part::Implied(_)) {
+                text.push_str(&line);
+            }
+            let is_same = matches!(part, Part::Same(_) | Part::Implied(_));
+            mentions.push(Mention { range: start..text.len(), line, is_same, is_last_resort });
+        }
     }
 
     /// A text with this one command written in this way. `Advice::of_node` finds all commands.

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use raftctl_cluster::file_failures::cannot_read;
 use raftctl_cluster::quoting::path_argument;
-use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, last_resort, raftctl, same_command};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::bundle::Bundle;
 use raftctl_inspect::format::{Format, format_of};
@@ -144,9 +144,9 @@ pub fn replay_failure(source: &Source, error: &ReplayError) -> Failure {
         }
         ReplayError::Damaged { damage, reached } => {
             let failure = Failure::new(Code::Damaged, format!("the log of {name} is damaged after entry {reached}"));
-            failure.cause(damage.to_string()).fix(format!(
-                "add the log of another node, or give up all later writes with --at index:{}",
-                reached.index
+            failure.cause(damage.to_string()).fix((
+                format!("add the log of another node, or give up all later writes with --at index:{}", reached.index),
+                last_resort(same_command().with("--at", format!("index:{}", reached.index)).implied()),
             ))
         }
         ReplayError::BeginsLater { .. } if source.is_redacted() => {

@@ -30,6 +30,8 @@ pub struct Facts {
     pub place: Place,
     /// The command changes nothing, so a hint may propose it after a wrong guess.
     pub only_reads: bool,
+    /// The command gives something up for good, so a script must not run it only because advice names it.
+    pub is_last_resort: bool,
 }
 
 /// Values that completion offers for an argument without a fixed list.
@@ -52,7 +54,7 @@ impl CommandExt for Heading {}
 impl CommandExt for Facts {}
 
 pub fn asks_cluster() -> Facts {
-    Facts { place: Place::Cluster, only_reads: false }
+    Facts { place: Place::Cluster, only_reads: false, is_last_resort: false }
 }
 
 pub fn handles_nodes() -> Facts {
@@ -67,6 +69,11 @@ impl Facts {
     #[must_use]
     pub fn reads(self) -> Facts {
         Facts { only_reads: true, ..self }
+    }
+
+    #[must_use]
+    pub fn last_resort(self) -> Facts {
+        Facts { is_last_resort: true, ..self }
     }
 }
 

@@ -8,6 +8,29 @@ pub use raftctl_diagnostic::{Exit, Failure};
 use raftctl_kv::codec::text::json::in_one_line;
 use serde::Serialize;
 
+/// A command in advice, for scripts.
+#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct AdvisedCommand {
+    pub line: String,
+    pub kind: CommandKind,
+}
+
+/// What a script may do with a command. The first kind that applies counts.
+#[non_exhaustive]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CommandKind {
+    /// It changes nothing.
+    Reads,
+    /// It is right only under a condition that only the user can know.
+    LastResort,
+    /// The user must fill in a placeholder, add arguments, or run it on another machine.
+    Template,
+    /// It is a remedy that can be pasted as it is.
+    Changes,
+}
+
 /// The lines for users, the first one coloured.
 pub fn to_text(failure: &Failure) -> String {
     let bold = anstyle::Style::new().bold();
@@ -23,13 +46,14 @@ pub fn to_text(failure: &Failure) -> String {
 }
 
 /// One line, `raftctl.error/v1`.
-pub fn to_json(failure: &Failure) -> String {
+pub fn to_json(failure: &Failure, commands: &[AdvisedCommand]) -> String {
     let document = ErrorDocument {
         schema: "raftctl.error/v1",
         code: failure.code,
         message: &failure.what,
         cause: failure.cause.as_deref(),
         fix: failure.fix.as_ref(),
+        commands,
         retry: failure.retry,
         exit: failure.exit.code(),
     };
@@ -48,6 +72,7 @@ struct ErrorDocument<'a> {
     message: &'a str,
     cause: Option<&'a str>,
     fix: Option<&'a Advice>,
+    commands: &'a [AdvisedCommand],
     retry: bool,
     exit: u8,
 }
@@ -63,9 +88,9 @@ mod tests {
         let text = anstream::adapter::strip_str(&to_text(&failure)).to_string();
         assert_eq!(text, "error[E0201]: cluster `demo` is not known\n  cause: nothing there\n  try:   raftctl ls\n");
         assert_eq!(
-            to_json(&failure),
+            to_json(&failure, &[]),
             "{\"schema\":\"raftctl.error/v1\",\"code\":\"E0201\",\"message\":\"cluster `demo` is not known\",\
-             \"cause\":\"nothing there\",\"fix\":\"raftctl ls\",\"retry\":false,\"exit\":2}"
+             \"cause\":\"nothing there\",\"fix\":\"raftctl ls\",\"commands\":[],\"retry\":false,\"exit\":2}"
         );
     }
 }

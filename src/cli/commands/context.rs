@@ -3,6 +3,7 @@
 //! This module has the commands; `contexts` has the files, and `selection` resolves a name for other commands.
 
 use raftctl_cluster::atomic_file::TemporaryDirectory;
+use raftctl_diagnostic::advice::same_command;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_transport::identity::Identity;
 
@@ -94,7 +95,7 @@ Examples:
 pub struct LsArgs {}
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(aliases = ["remove", "delete"], add = facts::chooses_no_cluster())]
+#[command(aliases = ["remove", "delete"], add = facts::chooses_no_cluster().last_resort())]
 #[command(after_help = "\
 Examples:
   raftctl context rm prod")]
@@ -142,8 +143,12 @@ fn add(context: &Context, name: &str, force: bool) -> Result<(), Failure> {
     let saved = match saved_contexts::find(&saved_contexts::home(&context.environment)?, name)? {
         Some(saved) if force => saved_contexts::replace(&saved, &endpoints, identity).map(|()| saved)?,
         Some(_) => {
-            return saved_contexts::refuse_context(&context.environment, name)
-                .map_err(|failure| failure.fix("choose another name, or add --force to replace its identity"));
+            return saved_contexts::refuse_context(&context.environment, name).map_err(|failure| {
+                failure.fix((
+                    "choose another name, or add --force to replace its identity",
+                    same_command().with_flag("--force").implied(),
+                ))
+            });
         }
         None => saved_contexts::save(&context.environment, name, &endpoints, identity)?,
     };

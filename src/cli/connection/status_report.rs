@@ -21,12 +21,14 @@ use raftctl_kv::api::ProblemKind;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_raft::{ENTRY_VERSION_NEWEST, NodeId};
 use raftctl_storage::layout::{self, NodeFile};
+use serde::Serialize;
 
 use crate::Context;
 use crate::base::arguments::GlobalArguments;
 use crate::connection::{admin, remote};
 use crate::targets::disk_status;
 use crate::targets::selection::{self, LocalCluster, LocalNode, Target};
+use crate::terminal::advised::{self, WithCommands};
 use crate::terminal::output::{Cell, Table};
 use crate::terminal::plan::Finding;
 use crate::text::builds::Build;
@@ -239,12 +241,21 @@ pub fn silent(target: &Target) -> Vec<NodeId> {
     admin::local_facts(target.cluster.as_ref(), Wording::default()).silent()
 }
 
+/// The fields of `raftctl.status/v1`.
+pub fn document<'a>(context: &Context, report: &'a ClusterReport) -> impl Serialize + use<'a> {
+    let with_commands = |problem: &'a Problem| WithCommands {
+        value: problem,
+        commands: advised::commands(context.printer.lines(), &problem.fix),
+    };
+    report.with_problems(report.view.problems.iter().map(with_commands).collect::<Vec<_>>())
+}
+
 /// Prints and flushes, because a failure to write the output matters more than the state of the cluster.
 pub fn print(context: &Context, report: &ClusterReport) -> Result<(), Failure> {
     let printer = &context.printer;
     let view = report;
     if !printer.is_table() {
-        printer.document("raftctl.status/v1", view)?;
+        printer.document("raftctl.status/v1", &document(context, report))?;
         return printer.flush();
     }
     for line in summary(view, printer.is_verbose()) {

@@ -4,14 +4,16 @@ use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt as _;
 
 use clap::FromArgMatches as _;
-use raftctl_diagnostic::advice::{Advice, raftctl, same_command};
+use raftctl_diagnostic::advice::{Advice, last_resort, raftctl, same_command};
 
 use crate::Cli;
 use crate::base::arguments::Environment;
 use crate::base::facts::{self, Place};
+use crate::base::failure::CommandKind::{self, Changes, LastResort, Reads, Template};
 use crate::base::invocation::{Invocation, shell_word};
 use crate::entry::command_list::definition;
 use crate::entry::names::Line;
+use crate::terminal::advised;
 use crate::terminal::lines::{Lines, Missing};
 use crate::text::words;
 
@@ -169,5 +171,82 @@ fn advice_about_nodes_of_other_machines_says_so() {
         lines.wording().of(advice()),
         "check its log: raftctl cluster logs n3 (on the nodes' own machines); \
              raftctl status --endpoint h:1 --identity ops"
+    );
+}
+
+#[track_caller]
+fn assert_commands(lines: &Lines, advice: impl Into<Advice>, expected: &[(&str, CommandKind)]) {
+    let commands = advised::commands(lines, advice);
+    assert_eq!(commands.iter().map(|one| (one.line.as_str(), one.kind)).collect::<Vec<_>>(), expected);
+}
+
+#[test]
+fn scripts_get_each_command_with_its_kind_from_a_value_and_from_its_text() {
+    let lines = lines("status");
+    for (command, arguments, kind) in [
+        ("cluster start", "n2", Changes),
+        ("config set", r"'witness=/it'\''s; a, b'", Changes),
+        ("explain", "E0701", Reads),
+        ("recover", "--help", Reads),
+        ("member remove", "n2 --dry-run", Reads),
+        ("cluster status", "FILE", Reads),
+        ("cluster up", "FILE", Template),
+        ("cert rotate", "--ca=DIR", Template),
+        ("config set", "", Template),
+        ("member remove", "n4", LastResort),
+        ("cluster up", "FILE --fresh", LastResort),
+    ] {
+        let line = raftctl(command).with(arguments);
+        let (text, advice) = (line.to_string(), Advice::from(("try this: ", line, "; or wait")));
+        assert_commands(&lines, advice.to_string(), &[(&text, kind)]);
+        assert_commands(&lines, advice, &[(&text, kind)]);
+    }
+    let text = "raftctl cluster ls lists them; only if it is new: raftctl cluster start\nor `raftctl cluster heal`";
+    let expected =
+        [("raftctl cluster ls", Reads), ("raftctl cluster start", LastResort), ("raftctl cluster heal", Changes)];
+    assert_commands(&lines, text, &expected);
+    assert_commands(&lines, "run raftctl there; `kubectl exec` needs -i, and so does kubectl run", &[]);
+}
+
+#[test]
+fn commands_that_depend_on_each_other_are_one_line() {
+    let lines = lines("status");
+    let invite = ("token=$(", raftctl("token create").with("--replace n1"), ") && mv a b && echo \"$token\" | ");
+    for advice in [
+        Advice::from(("mv a 'b; c'; ", raftctl("cluster up").with("-d"))),
+        Advice::from((invite, raftctl("join").with("-"), " && systemctl restart n1")),
+        Advice::from("RAFTCTL_IDENTITY='a b' raftctl cluster start"),
+        Advice::from("kubectl delete --namespace a pod/b"),
+    ] {
+        let (line, advice) = (advice.to_string(), Advice::from(("replace it: ", advice, "; then wait")));
+        assert_commands(&lines, advice.to_string(), &[(&line, Changes)]);
+        assert_commands(&lines, advice, &[(&line, Changes)]);
+    }
+}
+
+#[test]
+fn a_command_for_another_machine_is_not_ready_to_run() {
+    let lines = lines("status");
+    lines.mean(|_, _| Some(Missing::Machine));
+    let expected = [("raftctl cluster start", Template)];
+    assert_commands(&lines, raftctl("cluster start"), &expected);
+    assert_commands(&lines, lines.fix(raftctl("cluster start").into()), &expected);
+}
+
+#[test]
+fn the_same_command_is_a_last_resort_only_for_what_it_adds() {
+    let with = |flag| ("use this option", same_command().with_flag(flag).implied());
+    let confirmed = [("raftctl cluster up PROD --fresh --yes", Changes)];
+    assert_commands(&lines("cluster up PROD --fresh"), with("--yes"), &confirmed);
+    assert_commands(&lines("cluster up"), with("--fresh"), &[("raftctl cluster up --fresh", LastResort)]);
+    assert_commands(&lines("status"), with("--yes"), &[]);
+    let prefer = |source| same_command().with("--prefer", source);
+    assert_commands(
+        &lines("recover p.yaml"),
+        (prefer("archive"), " or ", last_resort(prefer("survivor"))),
+        &[
+            ("raftctl recover p.yaml --prefer archive", Changes),
+            ("raftctl recover p.yaml --prefer survivor", LastResort),
+        ],
     );
 }

@@ -46,7 +46,7 @@ pub fn usage_failure(error: &clap::Error, typed: &[OsString]) -> Failure {
     let (line, selection) = whole.split_selection();
     let mut failure = general_failure(error, &line);
     let correction = corrections::for_job(&whole).or_else(|| corrections::advice(&line, &selection));
-    failure.fix = correction.or(failure.fix).map(|advice| lines_for(&line, &selection).fix(advice).into());
+    failure.fix = correction.or(failure.fix).map(|advice| lines_for(&line, &selection).complete(advice));
     failure
 }
 

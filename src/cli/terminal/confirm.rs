@@ -2,6 +2,7 @@
 
 use std::io::{BufRead as _, IsTerminal as _};
 
+use raftctl_diagnostic::advice::same_command;
 use raftctl_diagnostic::{Code, Failure};
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
@@ -22,7 +23,7 @@ pub fn confirm(context: &Context, yes: bool, question: &str) -> Result<(), Failu
     if !std::io::stdin().is_terminal() {
         return Err(Failure::new(Code::NotConfirmed, format!("not confirmed: {question}"))
             .cause("there is no terminal to prompt on")
-            .fix("use --yes"));
+            .fix(("use --yes", same_command().with_flag("--yes").implied())));
     }
     let prompt = if question.contains('\n') { "\ncontinue?" } else { "" };
     context.printer.question(format_args!("{question}{prompt} [y/N]"));

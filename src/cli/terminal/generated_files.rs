@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use raftctl_diagnostic::advice::same_command;
 use raftctl_diagnostic::{Code, Failure};
 use serde::Serialize;
 
@@ -72,7 +73,7 @@ fn write(
     if let Some(file) = files.iter().find(has_other_text).filter(|_| !force) {
         return Err(Failure::new(Code::Unwritable, format!("{} already exists", directory.join(&file.name).display()))
             .cause("nothing was written")
-            .fix("choose another directory, or use --force"));
+            .fix(("choose another directory, or use --force", same_command().with_flag("--force").implied())));
     }
     std::fs::create_dir_all(directory).map_err(|error| {
         Failure::new(Code::Unwritable, format!("cannot create {}", directory.display())).because(&error)

@@ -21,6 +21,9 @@ pub const DRY_RUN: [&str; 2] = ["--dry-run", "--plan"];
 /// Options that decide which certificates a restored cluster accepts, and who has its CA key.
 pub const RESTORE_SAFEGUARDS: [&str; 2] = ["--copy", "--external-ca"];
 
+/// The remark after a command that does not work on this machine.
+pub const ON_OTHER_MACHINES: &str = " (on the nodes' own machines)";
+
 const DELETING: [&str; 2] = ["--fresh", "--purge"];
 
 /// Commands whose argument `file` is a cluster file. Their `--cluster` overrides the name in that file.
@@ -81,14 +84,28 @@ impl Lines {
         Wording::new(move |line| for_others.other_command(line)).repeating(move |same| for_same.same_command(same))
     }
 
-    /// The text of the advice in an error. After a dry run, it names the commands that cannot be one.
+    /// The definition of all commands.
+    pub fn root(&self) -> &'static Command {
+        (self.root)()
+    }
+
+    pub fn invocation(&self) -> &Invocation {
+        &self.invocation
+    }
+
+    /// The text of the advice in an error.
     pub fn fix(&self, advice: Advice) -> String {
+        self.wording().of(self.complete(advice))
+    }
+
+    /// The advice in an error, with its commands written. After a dry run, it names those that cannot be one.
+    pub fn complete(&self, advice: Advice) -> Advice {
         let acts = |line: &&CommandLine| self.is_dry_run() && self.writes(line) && !self.has_dry_run(line);
         let mut acting: Vec<String> = advice.lines().filter(acts).map(|line| format!("`{}`", line.command)).collect();
         acting.sort();
         acting.dedup();
-        let text = self.wording().of(advice);
-        if acting.is_empty() { text } else { format!("{text}\nnot a dry run: {}", acting.join(", ")) }
+        let advice = self.wording().complete(advice);
+        if acting.is_empty() { advice } else { (advice, format!("\nnot a dry run: {}", acting.join(", "))).into() }
     }
 
     /// What this command needs to act on the cluster that advice is about.
@@ -123,9 +140,9 @@ impl Lines {
         let follows_user = !is_selected && self.takes_selection(&line);
         let line = match self.missing(&line) {
             Some(Missing::Flags(flags)) => with_first(line, &flags),
-            Some(Missing::Machine) => return format!("{line} (on the nodes' own machines)"),
+            Some(Missing::Machine) => return format!("{line}{ON_OTHER_MACHINES}"),
             None if follows_user && self.invocation.has("--endpoint") && self.place(&line) == Place::Nodes => {
-                return format!("{} (on the nodes' own machines)", with_option(line, "--cluster NAME"));
+                return format!("{}{ON_OTHER_MACHINES}", with_option(line, "--cluster NAME"));
             }
             None if follows_user => self.with_selection(line),
             None => line,

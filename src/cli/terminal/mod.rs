@@ -1,5 +1,6 @@
 //! What commands print and ask, and the context that carries the printer.
 
+pub(crate) mod advised;
 pub(crate) mod bars;
 pub(crate) mod confirm;
 pub(crate) mod context;

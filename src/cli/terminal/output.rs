@@ -27,6 +27,7 @@ use crate::base::failure::{to_json, to_text};
 pub use raftctl_inspect::text::{PREVIEW_CHARACTERS, printable, start_within};
 use raftctl_system::terminal::is_reader_gone;
 
+use crate::terminal::advised;
 use crate::terminal::bars::without_bars;
 use crate::terminal::lines::Lines;
 use crate::text::yaml::to_yaml;
@@ -323,13 +324,16 @@ impl Printer {
         if failure.is_silent() {
             return;
         }
-        let mut failure = failure.clone();
+        let (advice, mut failure) = (&failure.fix, failure.clone());
         failure.fix = failure.fix.map(|fix| self.lines.fix(fix).into());
         if failure.circumstance == Some(Circumstance::CauseFromNode) {
             failure.cause = failure.cause.map(|cause| self.worded(Advice::of_node(&cause)));
         }
         match self.format {
-            OutputFormat::Json => self.write_stderr(&format!("{}\n", to_json(&failure))),
+            OutputFormat::Json => {
+                let commands = advised::commands(&self.lines, advice.clone().unwrap_or_default());
+                self.write_stderr(&format!("{}\n", to_json(&failure, &commands)));
+            }
             OutputFormat::Table | OutputFormat::Yaml | OutputFormat::Csv => self.write_stderr(&to_text(&failure)),
         }
     }

@@ -18,7 +18,26 @@ struct Member<'a> {
     checks: Option<&'a ChecksView>,
 }
 
+struct Document<'a, P> {
+    report: &'a ClusterReport,
+    problems: P,
+}
+
+impl ClusterReport {
+    /// The document with another value for `problems`. The command line adds their commands, which only it knows.
+    #[doc(hidden)]
+    pub fn with_problems<P: Serialize>(&self, problems: P) -> impl Serialize {
+        Document { report: self, problems }
+    }
+}
+
 impl Serialize for ClusterReport {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.with_problems(&self.view.problems).serialize(serializer)
+    }
+}
+
+impl<P: Serialize> Serialize for Document<'_, P> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let ClusterReport {
             view,
@@ -34,9 +53,9 @@ impl Serialize for ClusterReport {
             matched: _,
             catch_up_time: _,
             checks,
-        } = self;
+        } = self.report;
         let ClusterView { time, cluster, cluster_id, leader, term, writable, quorum, voters, .. } = view;
-        let ClusterView { voters_reachable, tolerates_failures, lease_ms, config, problems, next_stop, .. } = view;
+        let ClusterView { voters_reachable, tolerates_failures, lease_ms, config, next_stop, .. } = view;
         let served_at = |member: &MemberView| etcd.iter().find(|(id, _)| id.0.to_string() == member.id);
         let member = |view| Member {
             view,
@@ -58,7 +77,7 @@ impl Serialize for ClusterReport {
         document.serialize_field("tolerates_failures", tolerates_failures)?;
         document.serialize_field("lease_ms", lease_ms)?;
         document.serialize_field("config", config)?;
-        document.serialize_field("problems", problems)?;
+        document.serialize_field("problems", &self.problems)?;
         document.serialize_field("next_stop", next_stop)?;
         document.serialize_field("members", &members)?;
         document.serialize_field("judgement", judgement)?;

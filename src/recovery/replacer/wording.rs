@@ -4,7 +4,7 @@ use raftctl_cluster::quoting::quoted;
 use raftctl_cluster::replacing::danger::Danger;
 use raftctl_cluster::replacing::evidence::{Caller, Life, Start};
 use raftctl_cluster::replacing::{Decision, Source};
-use raftctl_diagnostic::advice::{Advice, raftctl, same_command};
+use raftctl_diagnostic::advice::{Advice, last_resort, raftctl, same_command};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::ClusterId;
 
@@ -150,8 +150,9 @@ impl Replacer {
         const RESTORE_ONE: &str =
             "only if such an archive is the right one, restore its address, as in docs/emergencies/restore-a-backup.md";
         let prefer = |source| same_command().with("--prefer", source);
-        let giving_up =
-            || ("\nto give up the writes and any CA rotation that only the store has: ", prefer("survivor"));
+        let giving_up = || {
+            ("\nto give up the writes and any CA rotation that only the store has: ", last_resort(prefer("survivor")))
+        };
         let stop_first = "to replace that cluster, stop its nodes first; for a test restore, add --copy, and";
         Some(match (danger, &self.intent.start) {
             (Danger::StillRuns(_), Start::Recovery { .. }) => {
@@ -162,11 +163,12 @@ impl Replacer {
             (Danger::BesideData(ids), _) => {
                 let restore = same_command().with("--restore", self.store_of(*ids.first()?));
                 let others = "\nto restore it automatically, set `backup.restore: auto`; to start empty, add --fresh";
-                ("restore it: ", restore, others).into()
+                ("restore it: ", restore, others, same_command().with_flag("--fresh").implied()).into()
             }
             (Danger::OtherDeployment(id), _) => {
                 let address = folder_address(&self.folder(*id), &self.store_of(*id));
-                ("only to move that cluster here for good: ", same_command().with("--restore", address)).into()
+                ("only to move that cluster here for good: ", last_resort(same_command().with("--restore", address)))
+                    .into()
             }
             (Danger::StoreOutdated(id), _) => {
                 let (newer, older) = (self.store_of(*id), &self.restored.as_ref()?.store_address);
@@ -175,7 +177,7 @@ impl Replacer {
             }
             (Danger::RecordedStoreUnreadable(_), _) => {
                 let restore = same_command().with("--restore", self.section.to.as_deref()?);
-                ("make that store reachable; to give up the writes that only it has: ", restore).into()
+                ("make that store reachable; to give up the writes that only it has: ", last_resort(restore)).into()
             }
             (Danger::PreferredUnreadable, _) => {
                 ("see why: ", raftctl("snapshot list").with_cluster_file(), giving_up()).into()

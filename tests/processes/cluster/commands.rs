@@ -38,6 +38,7 @@ fn a_restart_that_would_fail_stops_no_node() {
     let refused = home.run(&["cluster", "restart", "-o", "json"]);
     let error: Value = serde_json::from_str(&refused.stderr).expect("one error");
     let advice = error["fix"].as_str().expect("it says what to try");
+    assert_eq!(error["commands"], serde_json::json!([{"line": advice, "kind": "changes"}]));
     assert!(Command::new("/bin/sh").args(["-c", advice]).status().expect("a shell runs").success(), "{advice}");
     home.ok(&["cluster", "restart"]);
     assert!(pids(&home).iter().all(|pid| !before.contains(pid)));
@@ -207,6 +208,8 @@ fn a_name_on_the_command_line_selects_the_cluster_and_advice_repeats_it() {
     let problems = status["problems"].as_array().expect("a list");
     let fixes: Vec<&str> = problems.iter().filter_map(|one| one["fix"].as_str()).collect();
     assert!(fixes.iter().any(|fix| fix.contains("raftctl cluster start --cluster shop")), "{fixes:?}");
+    let start = serde_json::json!({"line": "raftctl cluster start --cluster shop n1", "kind": "changes"});
+    assert!(problems.iter().any(|one| one["commands"][0] == start), "{problems:?}");
     home.ok(&["cluster", "down", "web"]);
     home.ok(&["cluster", "start", "--cluster", "shop"]);
     home.ok(&["cluster", "kill", "n1"]);

@@ -206,7 +206,7 @@ fn errors_under_json_are_one_json_document_alone() {
         assert_eq!(error["schema"], "raftctl.error/v1", "{line:?}");
         assert_eq!(error["exit"], ran.exit, "{line:?}");
         let fields: Vec<&str> = error.as_object().expect("an object").keys().map(String::as_str).collect();
-        assert_eq!(fields, ["cause", "code", "exit", "fix", "message", "retry", "schema"], "{line:?}");
+        assert_eq!(fields, ["cause", "code", "commands", "exit", "fix", "message", "retry", "schema"], "{line:?}");
     }
     let detailed = home.run(&["events", "--since", "2999-01-01T00:00:00Z", "-o", "json", "-v"]);
     let (before, error) = detailed.stderr.trim_end().rsplit_once('\n').expect("two lines");

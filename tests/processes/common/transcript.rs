@@ -30,6 +30,7 @@ const REDACTIONS: &[(&str, &str)] = &[
     // Without a cluster, errors point to any node on this machine, such as that of another test.
     (r"; the node in .*? is running, but is not recorded there", ""),
     (r#"(try:   |"fix":").*; for a new cluster, "#, "$1"),
+    (r#"\{"line":"(raftctl status --endpoint |sudo -u )[^}]*\},(\{"line":"raftctl cluster up)"#, "$2"),
     (r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z", "[TIME]"),
     (r"(take about )[\d.]+ s", "${1}[DURATION]"),
     (r"127\.0\.0\.1:\d{4,5}", "127.0.0.1:[PORT]"),

@@ -14,6 +14,7 @@ use std::ops::{Range, RangeInclusive};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftctl_client::view::ClusterReport;
 use raftctl_cluster::atomic_file::{Temporary, TemporaryDirectory, publish};
 use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::private_file;
@@ -227,7 +228,7 @@ fn from_running_nodes(context: &Context, arguments: &Args) -> Result<Exit, Failu
     let downloads = scratch_dir.path().join(".downloads");
     let download::Downloaded { report, nodes, mut left_out } =
         download::download(context, &arguments.nodes, arguments.with_log, &downloads)?;
-    let status = if arguments.redact_values { json(&without_quoting_problems(&report)) } else { json(&report) };
+    let status = status_file(context, &report, arguments.redact_values);
     let mut parts = vec![Part { path: format!("{BUNDLE_ROOT}/{STATUS_FILE}"), content: Content::Made(status) }];
     for node in &nodes {
         let (directory, root) = (&node.directory, format!("{BUNDLE_ROOT}/{}", node.name));
@@ -348,14 +349,18 @@ fn report(context: &Context, arguments: &Args, manifest: &Manifest) -> Result<Ex
 fn status_part(context: &Context, cluster: &LocalCluster, is_redacted: bool) -> Part {
     let timeout = context.timeout_or(STATUS_TIMEOUT);
     let content = match status::wait_for(context, cluster, timeout, |_| true) {
-        Ok(view) if is_redacted => json(&without_quoting_problems(&view)),
-        Ok(view) => json(&view),
+        Ok(report) => status_file(context, &report, is_redacted),
         Err(Failure { code, what, cause, .. }) => {
             context.printer.alert(format_args!("the bundle lacks the status of the cluster: {what} ({code})"));
             json(&serde_json::json!({ "error": { "code": code, "what": what, "cause": cause } }))
         }
     };
     Part { path: format!("{BUNDLE_ROOT}/{STATUS_FILE}"), content: Content::Made(content) }
+}
+
+fn status_file(context: &Context, report: &ClusterReport, is_redacted: bool) -> Vec<u8> {
+    let document = status::document(context, report);
+    if is_redacted { json(&without_quoting_problems(&document)) } else { json(&document) }
 }
 
 /// A status without the messages of problems with the user's program.

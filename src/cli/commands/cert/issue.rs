@@ -8,6 +8,7 @@ use raftctl_admin::certificates::{AskedRights, Earlier, Grant, Issued, Terms, lo
 use raftctl_client::{Aim, Client};
 use raftctl_cluster::declared::prefix_warning;
 use raftctl_cluster::quoting::quoted_path;
+use raftctl_diagnostic::advice::same_command;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::api::RequestBody;
 use raftctl_kv::state_machine::Prefixes;
@@ -386,5 +387,5 @@ pub(super) fn check_place(place: &Path, force: bool) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::new(Code::Unwritable, format!("{} already exists", place.display()))
-        .fix("use --force to overwrite the identity in it"))
+        .fix(("use --force to overwrite the identity in it", same_command().with_flag("--force").implied())))
 }

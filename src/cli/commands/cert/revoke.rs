@@ -16,7 +16,7 @@ use crate::targets::selection;
 use crate::terminal::output::object;
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::asks_cluster())]
+#[command(add = facts::asks_cluster().last_resort())]
 #[command(after_help = "\
 Examples:
   raftctl cert revoke app1

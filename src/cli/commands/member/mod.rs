@@ -48,7 +48,7 @@ Examples:
     List,
     /// Remove a node from the cluster permanently
     #[command(aliases = ["rm", "delete"])]
-    #[command(add = facts::asks_cluster())]
+    #[command(add = facts::asks_cluster().last_resort())]
     #[command(after_help = "\
 Examples:
   raftctl member remove n3 --plan           show the effect on the quorum, step by step
@@ -103,7 +103,7 @@ pub struct PromoteArgs {
 
 /// Remove a node on this machine from its cluster
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::Heading("Manage members and certificates"), add = facts::asks_cluster())]
+#[command(add = facts::Heading("Manage members and certificates"), add = facts::asks_cluster().last_resort())]
 #[command(after_help = "\
 Examples:
   raftctl leave n3 --plan

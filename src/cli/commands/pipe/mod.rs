@@ -313,7 +313,7 @@ impl<'a> Pipe<'a> {
     fn answer_status(&mut self, token: u64, report: Result<ClusterReport, Failure>) {
         let open = self.close(token);
         let answer = match report {
-            Ok(view) => json!({"id": open.id, "ok": true, "status": view}),
+            Ok(view) => json!({"id": open.id, "ok": true, "status": status::document(self.context, &view)}),
             Err(failure) => {
                 let message = match &failure.cause {
                     Some(cause) => format!("{}: {cause}", failure.what),

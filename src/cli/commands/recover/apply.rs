@@ -26,7 +26,7 @@ use crate::terminal::output::object;
 use crate::text::words::counted;
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::chooses_no_cluster())]
+#[command(add = facts::chooses_no_cluster().last_resort())]
 #[command(after_help = "\
 Examples:
   # on a server, with your own hosts and paths:

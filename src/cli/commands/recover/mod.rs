@@ -73,7 +73,7 @@ impl From<Preferred> for Preference {
 
 /// Recover a cluster after the permanent loss of a majority
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::Heading("Back up and recover"), add = facts::chooses_no_cluster())]
+#[command(add = facts::Heading("Back up and recover"), add = facts::chooses_no_cluster().last_resort())]
 #[command(disable_help_subcommand = true, arg_required_else_help = true)]
 #[command(override_usage = "raftctl recover [OPTIONS] <FILE>\n       raftctl recover <COMMAND>")]
 #[command(after_help = "\

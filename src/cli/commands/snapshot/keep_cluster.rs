@@ -27,7 +27,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const OTHER_RUNS: &str = "stop the other cluster if it still runs, then run this command again";
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(add = facts::chooses_no_cluster())]
+#[command(add = facts::chooses_no_cluster().last_resort())]
 #[command(after_help = "\
 Examples:
   # on a server, with your own hosts and paths:

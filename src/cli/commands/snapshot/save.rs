@@ -256,7 +256,7 @@ fn not_published(place: &Path, error: &io::Error) -> Failure {
     match error.kind() {
         io::ErrorKind::AlreadyExists => Failure::new(Code::Unwritable, format!("{} already exists", place.display()))
             .cause("another command wrote it during the backup")
-            .fix("use --force to overwrite it"),
+            .fix(("use --force to overwrite it", same_command().with_flag("--force").implied())),
         _ => unwritable(place, error),
     }
 }

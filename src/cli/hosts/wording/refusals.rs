@@ -331,7 +331,11 @@ raftctl("cluster status").with("FILE"),
             None if has_backup => {
                 ("to give it up and restore the backup: ", same_command().with_flag("--fresh")).into()
             }
-            None => "to give it up and create a new one, add --fresh, and --restore BACKUP if you have one".into(),
+            None => (
+                "to give it up and create a new one, add --fresh, and --restore BACKUP if you have one",
+                same_command().with_flag("--fresh").implied(),
+            )
+                .into(),
         };
         let fix = (format!("check the hosts in the file, {check}\n"), replace);
         let failure =
