@@ -184,6 +184,7 @@ codes! {
     InodesShort = "E0625", Condition;
     HistoryUncompacted = "E0626", Condition;
     ClientLimit = "E0627", Failed;
+    CertificateLacksHost = "E0628", Condition;
     InvalidSettings = "E0630", Usage;
     WaitsForPeers = "E0631", Unavailable;
 

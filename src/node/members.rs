@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use raftctl_diagnostic::Code;
+use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::api::{
     Administration, AdministrationAnswer, Answer, ClientId, Refused, Request, RequestBody, Response, SettingsChange,
 };
@@ -80,6 +81,9 @@ pub struct MembershipSync {
     renewals_waiting: Vec<(ClientId, u64)>,
     /// Clients that wait for a change of the cluster's settings, or for another witness.
     changes_waiting: BTreeMap<ChangeTicket, (ClientId, u64)>,
+    /// The hosts that etcd clients need in the certificate.
+    needed_hosts: Vec<String>,
+    has_renewal_failed: bool,
     /// Peers whose certificates this node has refused since they were last connected.
     pub distrusted: Distrusted,
 }
@@ -120,8 +124,22 @@ impl MembershipSync {
             members,
             renewals_waiting,
             changes_waiting: BTreeMap::new(),
+            needed_hosts: needed,
+            has_renewal_failed: false,
             distrusted: BTreeMap::new(),
         }
+    }
+
+    /// The problem that etcd clients cannot verify this node until its certificate is renewed. A renewal normally takes
+    /// only a moment, so this is reported once it has failed.
+    pub fn missing_host(&self, name: Option<&str>) -> Option<Problem> {
+        let named = &self.access.identity().facts().hosts;
+        let host = self.needed_hosts.iter().find(|host| self.has_renewal_failed && !named.contains(host))?;
+        let node = name.unwrap_or("a node");
+        let message = format!("etcd clients cannot verify {node}, because its certificate lacks the host {host}");
+        let fix = "its log shows why it gets no new one; if you keep the CA key, sign its request: \
+                   raftctl cert sign --ca DIR";
+        Some(Problem::new(Code::CertificateLacksHost.as_str(), Severity::Warning, name, message, fix))
     }
 
     /// The node's certificate, for threads that act in its name.
@@ -296,6 +314,7 @@ impl EventLoop {
                 Err(because)
             }
         };
+        self.membership.has_renewal_failed = outcome.is_err();
         let at = self.replica.core().config_id();
         for (client, id) in core::mem::take(&mut self.membership.renewals_waiting) {
             let answer = match &outcome {

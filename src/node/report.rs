@@ -20,6 +20,7 @@ use raftctl_raft::{Index, NodeId, Time};
 use raftctl_replica::Input;
 use raftctl_storage::{SYNC_CLASSES_MICROS, SyncCounts, layout};
 use raftctl_system::usage;
+use raftctl_transport::host_names::is_loopback;
 use raftctl_transport::identity::host_of;
 
 use crate::clock::wall_ms;
@@ -217,7 +218,10 @@ impl EventLoop {
             let fix = "give it endpoints as HOST:PORT, or update its etcd client";
             Problem::new(ETCD_UNREADABLE, Severity::Warning, name, message, fix)
         });
-        let hosts: BTreeSet<&str> = core.config().members.iter().map(|member| host_of(&member.address)).collect();
+        let client = client.into_iter().chain(self.membership.missing_host(name));
+        let hosts = core.config().members.iter().map(|member| host_of(&member.address));
+        // All loopback addresses are one machine.
+        let hosts: BTreeSet<&str> = hosts.map(|host| if is_loopback(host) { "localhost" } else { host }).collect();
         let witness = self.witness.problem(name, hosts.len() > 1);
         let backup = self.facts.backup.iter().flat_map(|backup| backup.reports.borrow().problems(name));
         let scarce = self.scarce_resources(name).into_iter().chain(witness).chain(backup);

@@ -340,6 +340,19 @@ fn the_request_of_a_removed_member_is_not_signed() {
 
 #[test]
 #[ignore = "thorough"]
+fn the_check_fails_until_the_certificate_for_a_new_etcd_address_is_signed() {
+    let home = Home::new();
+    home.ok(&["cluster", "up", "-d", "--nodes", "1", "--etcd", "https://127.0.0.1:0", "--external-ca"]);
+    home.ok(&["cluster", "up", "-d", "--nodes", "1", "--etcd", "https://127.0.0.2:0", "--yes"]);
+    let check = || home.run(&["status", "--check", "-o", "json"]);
+    wait_until("the check fails", || check().exit != 0 && check().stdout.contains("lacks the host 127.0.0.2"));
+    let authority = home.0.path().join("demo/ca").display().to_string();
+    home.ok(&["cert", "sign", "--ca", &authority, "--wait", "--yes"]);
+    wait_until("the check passes", || check().exit == 0);
+}
+
+#[test]
+#[ignore = "thorough"]
 fn a_rotation_waits_for_a_node_that_falls_silent_for_a_while() {
     let home = Home::up(&["--external-ca"]);
     let members = home.json(&["status", "--wait", "healthy"])["members"].take();

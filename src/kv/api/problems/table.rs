@@ -27,6 +27,7 @@ pub(super) const POLICIES: &[Policy] = &[
     warning(Code::InodesShort, NOTHING, General),
     warning(Code::HistoryUncompacted, NOTHING, General),
     warning(Code::ClientLimit, NOTHING, General),
+    warning(Code::CertificateLacksHost, &[Check], General),
     error(Code::WaitsForPeers, HEALTH, CoveredBy(&["RaftctlNodeDown"])),
     error(Code::NotWritable, HEALTH, CoveredBy(&["RaftctlNoWrites", "RaftctlNoLeader"])),
     warning(Code::MemberSilent, HEALTH, CoveredBy(&["RaftctlNodeDown", "RaftctlNoLeader", "RaftctlVoterMissing"])),
