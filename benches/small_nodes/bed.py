@@ -6,10 +6,14 @@ import os
 import random
 import re
 import subprocess
+import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/beds"))
+from memory_limits import Group, documented_mib
 
 KEY_BYTES = 11
 LARGE_VALUE_BYTES = 1_400_000
@@ -32,36 +36,6 @@ def wait_until(fact: str, seconds: float, holds: Callable[[], object]) -> None:
         time.sleep(0.2)
 
 
-def documented_mib(keys: int, value_bytes: int) -> int:
-    """The formula in docs/reference/limits.md."""
-    return (keys * (KEY_BYTES + value_bytes + 90) // 2**20 + 97) * 4 // 3
-
-
-class Group:
-    """A control group of version 1 or 2."""
-
-    def __init__(self, name: str, mib: int) -> None:
-        lines = [line.split(":", 2) for line in Path("/proc/self/cgroup").read_text().splitlines()]
-        own = [path for _, controllers, path in lines if "memory" in controllers.split(",")]
-        self.is_first_version = bool(own)
-        # In version 2, a group with processes cannot have limited children.
-        self.path = Path(f"/sys/fs/cgroup/memory{own[0]}" if own else "/sys/fs/cgroup", name)
-        self.path.mkdir()
-        limit, swap = ("limit_in_bytes", "swappiness") if own else ("max", "swap.max")
-        (self.path / f"memory.{limit}").write_text(str(mib << 20))
-        if (self.path / f"memory.{swap}").exists():
-            (self.path / f"memory.{swap}").write_text("0")
-
-    def number(self, file: str, name: str) -> int:
-        return int(dict(line.split() for line in (self.path / file).read_text().splitlines())[name])
-
-    def kills(self) -> int:
-        return self.number("memory.oom_control" if self.is_first_version else "memory.events", "oom_kill")
-
-    def used_mib(self) -> int:
-        return self.number("memory.stat", "rss" if self.is_first_version else "anon") >> 20
-
-
 class Cluster:
     def __init__(self, binary: Path, folder: Path, nodes: int, megabytes: int, value_bytes: int) -> None:
         self.binary = binary
@@ -69,7 +43,7 @@ class Cluster:
         self.names = [f"n{number}" for number in range(1, nodes + 1)]
         self.value_bytes = value_bytes
         all_keys = megabytes * 10**6 // value_bytes
-        self.limit_mib = documented_mib(all_keys, value_bytes)
+        self.limit_mib = documented_mib(all_keys, KEY_BYTES + value_bytes)
         # Two bursts write large values.
         self.keys = all_keys - 2 * LARGE_KEYS * LARGE_VALUE_BYTES // (value_bytes + 90)
         self.groups: dict[str, Group] = {}

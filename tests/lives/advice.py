@@ -1,22 +1,15 @@
-"""Reads printed advice as a person in a hurry would: it takes the first thing that can be typed."""
+"""Reads errors and problems from JSON. Like a person in a hurry, the operator takes the first command that fits."""
 
 import json
 import re
 from dataclasses import dataclass
+from typing import Any
 
-# A command ends with its line, its quotes or its clause.
-COMMAND = re.compile(
-    r"(?:(?<![\w/-])(?=(?:raftctl|kubectl) [a-z-]|mv )|(?<=`)(?=(?:cluster|cert|snapshot|member|config) ))"
-    r"((?:mv \S+ \S+; )?(?:'[^'\n]*'|[^`;\n])+?)(?=`|;|, |\. | \(|$)",
-    re.MULTILINE,
-)
-LAST_RESORT = re.compile(r"only if [^;\n]*")
-# Nobody adds an option that deletes the data or locks all clients out, only because it is offered.
-OPTION = re.compile(r"\b(?:add|use|pass) `?(?!--copy|--fresh)(--[a-z-]+(?: archive)?)")
-ONLY_READS = re.compile(
-    r"--help|--dry-run| (explain|status|show|list|ls|logs?|inspect|diff|verify|save|bundle|events)\b"
-)
 PLACEHOLDER = re.compile(r"[ =][A-Z]{3,}\b")
+# They only save a copy, and the remedy follows them.
+PRECAUTIONS = ("raftctl snapshot save ", "raftctl bundle ")
+# Their condition holds for the operator, who knows that this cluster is production, and that no lost disk returns.
+RESORTS = ("raftctl snapshot keep-cluster ", "raftctl recover ")
 
 
 @dataclass(frozen=True)
@@ -25,7 +18,29 @@ class Complaint:
 
     code: str
     message: str
-    advice: str
+    advice: str = ""
+    # The kind and the line of each advised command. The JSON of release 0.5.0 has none.
+    commands: tuple[tuple[str, str], ...] | None = ()
+
+    @staticmethod
+    def of(document: Any) -> "Complaint":
+        message = ": ".join(filter(None, [document["message"], document.get("cause")]))
+        listed = document.get("commands")
+        commands = None if listed is None else tuple((command["kind"], command["line"]) for command in listed)
+        return Complaint(document["code"], message, document.get("fix") or "", commands)
+
+    def remedies(self, known: dict[str, str]) -> list[str]:
+        """The commands that change something, and need no judgement. `known` fills in placeholders."""
+        lines = []
+        for kind, advised in self.commands or []:
+            line = advised
+            for placeholder, words in known.items():
+                line = line.replace(placeholder, words)
+            is_resort = kind == "last_resort" and line.startswith(RESORTS) and "--prefer survivor" not in line
+            is_filled = (is_resort or (kind == "template" and line != advised)) and not PLACEHOLDER.search(line)
+            if (kind == "changes" or is_filled) and not line.startswith(PRECAUTIONS):
+                lines.append(line)
+        return lines
 
     def __str__(self) -> str:
         return f"{self.code} {self.message}; try: {self.advice}"
@@ -34,29 +49,5 @@ class Complaint:
 def complaint_in(stderr: str) -> Complaint:
     for line in stderr.splitlines():
         if line.startswith('{"schema":"raftctl.error/'):
-            error = json.loads(line)
-            return Complaint(error["code"], f"{error['message']}: {error.get('cause')}", error.get("fix") or "")
-    error = re.search(r"^error\[(E\d+)\]: (.*?)(?:^  try: +(.*))?\Z", stderr, re.MULTILINE | re.DOTALL)
-    if not error:
-        return Complaint("", stderr, "")
-    return Complaint(error[1], error[2].strip(), (error[3] or "").strip())
-
-
-def commands_in(advice: str, known: dict[str, str]) -> list[str]:
-    """The advised commands that change something. `known` has the words for placeholders, such as FILE."""
-    commands = []
-    for command in COMMAND.findall(LAST_RESORT.sub("", advice)):
-        if not command.startswith(("raftctl ", "kubectl ", "mv ")):
-            command = f"raftctl {command}"
-        # The file of an option is not the cluster file.
-        if not re.search(r"--[a-z-]+ FILE", command):
-            command = " ".join(known.get(word, word) for word in command.split(" "))
-        if not ONLY_READS.search(command) and not PLACEHOLDER.search(command):
-            commands.append(command)
-    return commands
-
-
-def option_in(advice: str) -> str | None:
-    """The option with which the refused command is to be repeated."""
-    found = OPTION.search(advice)
-    return found[1] if found else None
+            return Complaint.of(json.loads(line))
+    return Complaint("", stderr)

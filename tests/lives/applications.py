@@ -8,6 +8,7 @@ import time
 from pathlib import Path
 from typing import Any
 
+from builds import PROGRAMS
 from ledger import Fault, Ledger, Rule, value_of
 from terminal import Terminal
 
@@ -46,7 +47,7 @@ class Application:
     def command(self) -> list[str]:
         identity = f"clients/{self.client}"
         if self.uses_etcd:
-            return ["/usr/bin/python3", str(Path(__file__).with_name("etcd_client.py")), identity, *self.endpoints]
+            return ["/usr/bin/python3", str(PROGRAMS / "etcd_client.py"), identity, *self.endpoints]
         return ["raftctl", "pipe", *shlex.split(native_options(identity, self.endpoints))]
 
     def supervise(self) -> None:
@@ -112,6 +113,9 @@ class Application:
             self.note_watch(response)
         raise EOFError
 
+    def has_watched(self, revision: int) -> bool:
+        return self.watched_revision >= revision
+
     def note_watch(self, response: Any) -> None:
         if "end" in response or response.get("ok") is False:
             self.is_watching = False
@@ -119,6 +123,22 @@ class Application:
             if response["revision"] <= self.watched_revision:
                 self.ledger.faults.append(Fault(Rule.FALLING_REVISION, f"the watch of {self.name} gets {response}"))
             self.watched_revision = response["revision"]
+
+
+class Caller(Application):
+    """It stores its keys in the user's program, and not in the cluster's own map."""
+
+    def work(self) -> None:
+        while True:
+            self.count += 1
+            self.write(self.key(self.count))
+            time.sleep(self.pause)
+
+    def put(self, **fields: Any) -> Any:
+        return super().put(op="call", request=fields)
+
+    def has_watched(self, revision: int) -> bool:
+        return True
 
 
 def native_options(identity: str | Path, endpoints: list[str]) -> str:

@@ -3,11 +3,14 @@
 import json
 import secrets
 from abc import ABC, abstractmethod
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from pathlib import Path
 from random import Random
 from typing import Any
 
+from disks import Disk
+from kinds import NO_SYNCS, SHAPES, shape_of
 from person import Operator
 from store import Store
 
@@ -27,7 +30,7 @@ def write_secret(name: str, text: str) -> None:
 class Bed(ABC):
     # The address of the operator's machine, where the store listens.
     store_host = "127.0.0.1"
-    # The events that cannot happen here. A bed needs no methods for them.
+    # The events, kinds and judges that this bed cannot have. It needs no methods for them.
     lacks: frozenset[str] = frozenset()
 
     @staticmethod
@@ -35,17 +38,24 @@ class Bed(ABC):
         """The command in front of a life, which sets up its network, and removes it afterwards."""
         return []
 
-    def __init__(self, operator: Operator) -> None:
+    def __init__(self, operator: Operator, kind: list[str]) -> None:
         self.operator = operator
+        self.kind = kind
         self.terminal = operator.terminal
         self.store = Store(self.store_host, self.terminal.calendar)
         self.machines = 0
-        self.nodes: list[Node] = []
         # Whether a replaced cluster has machines that can return.
         self.has_lost_machines = False
         write_secret("backup.key", secrets.token_hex(32))
         write_secret("credentials", "[default]\naws_access_key_id=test\naws_secret_access_key=test\n")
-        self.archive = f"{self.store.address}&credentials={Path('credentials').absolute()}"
+        self.folder = "raftctl"
+        self.witnesses = 0
+        # The archive before the last move, if it must lead to the present one.
+        self.former_archive = ""
+        # Whether the nodes lack the CA key.
+        self.has_external_ca = False
+        # Whether a node has fallen silent since the last audit, without closing its connections.
+        self.was_silent = False
         # The cluster file, without its nodes.
         self.settings: dict[str, Any] = {
             "cluster": "prod",
@@ -56,6 +66,41 @@ class Bed(ABC):
             "clients": {},
         }
         self.written: dict[str, Any] = {}
+        self.nodes = [self.new_node(role) for role in SHAPES[shape_of(kind)]]
+        if "pair" in kind:
+            self.new_witness()
+        if NO_SYNCS in kind:
+            self.settings["storage"]["sync"] = "none"
+        operator.usual_remedy = self.apply
+
+    def address(self, key: str) -> str:
+        return f"s3://backups/{key}?endpoint={self.store.endpoint}&credentials={Path('credentials').absolute()}"
+
+    @property
+    def archive(self) -> str:
+        return self.address(self.folder)
+
+    def new_witness(self) -> None:
+        self.witnesses += 1
+        self.settings["witness"] = self.address(f"{self.folder}/witness-{self.witnesses}")
+
+    def is_pair(self) -> bool:
+        return "witness" in self.settings and len(self.voters()) == 2
+
+    def tolerance(self) -> int:
+        """How many voters may fail now."""
+        return 1 if self.is_pair() and not self.store.is_down else (len(self.voters()) - 1) // 2
+
+    def traits(self) -> list[str]:
+        """The kind of the cluster now, which events may have changed."""
+        holds = {
+            "one-node": len(self.nodes) == 1,
+            "pair": self.is_pair(),
+            "three": len(self.voters()) >= 3,
+            "learners": self.voters() != self.nodes,
+            "external-ca": self.has_external_ca,
+        }
+        return [trait for trait in [*SHAPES, *self.kind[1:]] if holds.get(trait, True)]
 
     def new_machine(self) -> int:
         self.machines += 1
@@ -112,7 +157,7 @@ class Bed(ABC):
         """Builds the cluster from the survivors. Returns what raftctl has said about its data."""
 
     @abstractmethod
-    def restore(self) -> str:
+    def restore(self, archive: str) -> str:
         """Builds the cluster from the archive, with one command. Returns what raftctl has said about its data."""
 
     def directory(self, node: Node) -> Path:
@@ -122,7 +167,30 @@ class Bed(ABC):
         """The process of a running node, as the operator's machine sees it."""
         raise NotImplementedError
 
-    def bring_back(self) -> str:
+    def move(self, nodes: list[Node]) -> None:
+        """Restarts the machines of these nodes with new addresses. The old ones no longer exist."""
+        raise NotImplementedError
+
+    def empty_laptop(self, home: Path) -> AbstractContextManager[str]:
+        """Reaches the cluster from a machine that knows nothing of it. Yields the words for raftctl there."""
+        raise NotImplementedError
+
+    def cut_power(self) -> None:
+        """Ends all nodes, and drops what their disks have not synced."""
+        raise NotImplementedError
+
+    def own_disk(self, node: Node) -> AbstractContextManager[Disk]:
+        """Restarts a node on a disk that no other one uses."""
+        raise NotImplementedError
+
+    def strand_write(self, leader: str, write: str) -> None:
+        """Cuts the leader off, and sends it this write."""
+        raise NotImplementedError
+
+    def check_memory(self) -> None:
+        """Raises a fault if the kernel has killed a node."""
+
+    def bring_back(self, only_one: bool) -> str:
         """Starts the lost machines. Returns the words that take the place of `raftctl` in a command for them."""
         raise NotImplementedError
 

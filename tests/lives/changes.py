@@ -7,6 +7,7 @@ from random import Random
 
 from bed import write_secret
 from clients import NOTICE_DAYS, Kind, Withdrawn
+from kinds import SHAPES, shape_of
 from ledger import Fault, Rule
 from life import Life
 from terminal import attempts
@@ -17,11 +18,12 @@ MAX_STEP_DAYS = 20
 
 def scale(life: Life, random: Random) -> None:
     bed = life.bed
-    if len(bed.nodes) == 3:
+    smallest = min(3, len(SHAPES[shape_of(bed.kind)]))
+    if len(bed.nodes) == smallest:
         for role in random.choice([["voter", "voter"], ["voter"], ["learner"]]):
             bed.nodes.append(bed.new_node(role))
     else:
-        while len(bed.nodes) > 3:
+        while len(bed.nodes) > smallest:
             bed.nodes.remove(life.victim(random))
         for node in bed.nodes:
             node.role = "voter"
@@ -41,7 +43,7 @@ def edit_cluster_setting(life: Life, random: Random) -> None:
 
 
 def edit_node_setting(life: Life, random: Random) -> None:
-    life.bed.settings["storage"]["snapshot_every"] = random.randrange(50, 500)
+    life.bed.settings["storage"]["snapshot_every"] = random.randrange(50, 500) * (100 if life.ballast else 1)
     life.bed.settings["storage"]["keep_logs"] = random.choice(["0B", "1MiB", "1GiB"])
     life.bed.settings["backup"]["keep"] = random.choice(["1d", "7d", "60d"])
     life.bed.settings["backup"]["verify_every"] = random.choice(["30s", "6h"])
@@ -53,6 +55,8 @@ def add_client(life: Life, random: Random) -> None:
     life.clients.replace_company_ca_if_due()
     client = life.clients.declare(f"app{random.randrange(10**6)}", random.choice(list(Kind)))
     life.bed.apply()
+    if life.passwords:
+        life.passwords.add_certificate_user(client.name)
     life.clients.issue(client)
 
 
@@ -72,6 +76,8 @@ def restrict_client(life: Life, random: Random) -> None:
 def revoke(life: Life, random: Random) -> None:
     client = random.choice(life.clients.current)
     stolen = life.clients.copy(client)
+    if client.name == life.holder.client:
+        life.holder.excuse()
     life.operator.insist(f"raftctl cert revoke {client.name}")
     life.clients.withdrawn.append(Withdrawn(stolen, "it was revoked"))
     # A certificate's times have whole seconds, so one from the second of the revocation would be refused.
@@ -83,9 +89,13 @@ def revoke(life: Life, random: Random) -> None:
     life.clients.issue(client)
 
 
+def rotation(life: Life) -> str:
+    return "raftctl cert rotate --ca=ca" if life.bed.has_external_ca else "raftctl cert rotate --ca"
+
+
 def rotate_ca(life: Life, random: Random) -> None:
     life.of_old_ca = [life.clients.copy(life.clients.of_kind(Kind.FILES)[0])]
-    life.operator.insist("raftctl cert rotate --ca --yes")
+    life.operator.insist(f"{rotation(life)} --yes")
 
 
 def finish_rotation(life: Life, random: Random) -> None:
@@ -93,14 +103,17 @@ def finish_rotation(life: Life, random: Random) -> None:
     for client in life.clients.current:
         if random.random() < 0.7:
             life.clients.renew(client)
-    life.operator.insist("raftctl cert rotate --ca --finish --yes")
+        elif client.name == life.holder.client:
+            life.holder.excuse()
+    life.operator.insist(f"{rotation(life)} --finish --yes")
     life.clients.withdrawn += [Withdrawn(identity, "its CA was replaced") for identity in life.of_old_ca]
     life.of_old_ca = []
 
 
 def theft(life: Life, random: Random) -> None:
     stolen = life.clients.copy(random.choice(life.clients.of_kind(Kind.FILES, Kind.NATIVE)))
-    life.operator.insist("raftctl cert rotate --ca --after-theft --yes")
+    life.holder.excuse()
+    life.operator.insist(f"{rotation(life)} --after-theft --yes")
     life.clients.withdrawn.append(Withdrawn(stolen, "its CA was replaced after a theft"))
     for client in life.clients.current:
         life.clients.issue(client)
@@ -114,6 +127,39 @@ def replace_backup_key(life: Life, random: Random) -> None:
     write_secret(backup["key_file"], secrets.token_hex(32))
     write_secret(backup["old_key_file"], "\n".join(keys))
     life.bed.apply()
+
+
+def move_store(life: Life, random: Random) -> None:
+    """Moves the backup and the witness. The old store may have died for good."""
+    bed = life.bed
+    has_died = random.random() < 0.4
+    if has_died:
+        life.terminal.note(f"the store {bed.folder} is gone for good")
+        bed.store.dead.add(bed.folder)
+        if bed.is_pair():
+            life.least_tolerance = 0
+    # The nodes leave a note in the old store if they can reach it.
+    bed.former_archive = "" if has_died or life.is_disturbed else bed.archive
+    bed.folder = f"store{random.randrange(10**6)}"
+    bed.settings["backup"]["to"] = bed.archive
+    if "witness" in bed.settings:
+        bed.new_witness()
+    bed.apply()
+
+
+def empty_laptop(life: Life, random: Random) -> None:
+    with life.bed.empty_laptop(Path(f"laptop{random.randrange(10**6)}").absolute()) as raftctl:
+        life.operator.settle()
+        life.operator.insist(f"{raftctl} status --check")
+        life.operator.insist(f"{raftctl} leader transfer --to {random.choice(life.bed.voters()).name}")
+        life.operator.insist(f"{raftctl} snapshot save laptop.snap --force")
+        scanned = life.calendar.now()
+        life.ledger.judge(life.items(raftctl), scanned)
+
+
+def heavy_load(life: Life, random: Random) -> None:
+    assert life.ballast
+    life.ballast.overwrite_and_read(life.bed.endpoints(uses_etcd=True), random)
 
 
 def upgrade(life: Life, random: Random) -> None:
@@ -154,6 +200,7 @@ def months(life: Life, random: Random) -> None:
 
 def shut_down(life: Life, random: Random) -> None:
     """The cluster is off for a while. No check can announce what expires meanwhile."""
+    life.impair(life.bed.nodes)
     life.operator.insist("raftctl cluster down")
     # The longest pause lets the CA expire during the next months.
     until_end_of_ca = min(int(life.clients.days_left(client.identity / "ca.pem")) for client in life.clients.current)

@@ -13,6 +13,7 @@ from advice import Complaint
 from applications import Application, native_options
 from bed import Bed
 from ledger import Fault, Rule
+from locks import Holder
 from terminal import DAY, Output, attempts
 
 NEW_KEY = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
@@ -45,11 +46,12 @@ class Withdrawn:
 
 
 class Clients:
-    def __init__(self, bed: Bed, applications: list[Application], company_days: int) -> None:
+    def __init__(self, bed: Bed, applications: list[Application], holder: Holder, company_days: int) -> None:
         self.bed = bed
         self.operator = bed.operator
         self.terminal = bed.terminal
         self.applications = applications
+        self.holder = holder
         self.current: list[Client] = []
         self.withdrawn: list[Withdrawn] = []
         self.copies = 0
@@ -103,12 +105,17 @@ class Clients:
             )
             self.renew(client)
         else:
-            self.operator.insist(f"raftctl cert issue --name {client.name} --out {identity} --force")
+            signer = " --ca ca" if self.bed.has_external_ca else ""
+            self.operator.insist(f"raftctl cert issue --name {client.name} --out {identity} --force{signer}")
             self.restart(client)
 
     def renew(self, client: Client) -> None:
         if client.kind == Kind.COMPANY:
-            (client.identity / "ca.pem").write_text(self.operator.insist("raftctl cert show --pem").stdout)
+            (client.identity / "ca.pem").write_text(self.operator.insist("raftctl cert show --pem").json()["pem"])
+        elif self.bed.has_external_ca:
+            # Only the holder of the CA key can renew it.
+            self.issue(client)
+            return
         else:
             options = native_options(client.identity, self.bed.endpoints(uses_etcd=False))
             self.operator.insist(f"raftctl cert rotate --client {options}")
@@ -132,6 +139,8 @@ class Clients:
         for application in self.applications:
             if application.client == client.name:
                 application.deploy(self.bed.endpoints(application.uses_etcd))
+        if client.name == self.holder.client:
+            self.holder.stop()
         # The cluster takes an identity for installed once it has connected. The next audit judges a failure.
         if client in self.without_application():
             any(self.read(client, endpoint, f"{client.name}/key").ok for endpoint in self.bed.endpoints(uses_etcd=True))

@@ -6,6 +6,7 @@ from random import Random
 
 import changes
 import mishaps
+from kinds import TRAITS
 from life import Life
 
 
@@ -19,8 +20,14 @@ class Event:
     lingers: bool = False
     # It stops nodes, or brings old data back.
     disturbs: bool = False
-    # The previous release never passes the check again after this, so it cannot come before an upgrade.
+    # The previous release has a known fault here, or gives its advice only in English. So this follows the upgrade.
     needs_upgrade: bool = False
+    # The kinds of clusters that it cannot happen to.
+    spares: tuple[str, ...] = ()
+
+
+def may_lose_a_disk(life: Life) -> bool:
+    return life.bed.is_pair() or life.bed.tolerance() > 0
 
 
 EVENTS = {
@@ -37,6 +44,9 @@ EVENTS = {
     "finish-rotation": Event(changes.finish_rotation, Life.has_open_rotation, needs="rotate-ca"),
     "theft": Event(changes.theft),
     "replace-backup-key": Event(changes.replace_backup_key),
+    "move-store": Event(changes.move_store, needs_upgrade=True),
+    "empty-laptop": Event(changes.empty_laptop),
+    "heavy-load": Event(changes.heavy_load, lambda life: life.ballast, needs_upgrade=True),
     "upgrade": Event(changes.upgrade, lambda life: life.upgrade_to, lingers=True),
     "interrupt": Event(changes.interrupt, lingers=True),
     "months": Event(changes.months),
@@ -44,10 +54,18 @@ EVENTS = {
     "kill": Event(mishaps.kill, lingers=True),
     "partition": Event(mishaps.partition, lingers=True),
     "store-outage": Event(mishaps.store_outage, lingers=True),
-    "lose-disk": Event(mishaps.lose_disk, needs_upgrade=True),
-    "damage-file": Event(mishaps.damage_file, disturbs=True),
+    "power-cut": Event(mishaps.power_cut, lingers=True),
+    "new-addresses": Event(mishaps.new_addresses, disturbs=True, needs_upgrade=True),
+    "full-disk": Event(mishaps.full_disk, needs_upgrade=True),
+    "frozen-disk": Event(mishaps.frozen_disk, needs_upgrade=True),
+    "lose-disk": Event(mishaps.lose_disk, may_lose_a_disk, needs="scale", needs_upgrade=True, spares=("one-node",)),
+    "damage-file": Event(
+        mishaps.damage_file, may_lose_a_disk, needs="scale", disturbs=True, needs_upgrade=True, spares=("one-node",)
+    ),
     "damage-memory": Event(mishaps.damage_memory, needs_upgrade=True),
-    "lose-majority": Event(mishaps.lose_majority, disturbs=True),
+    "lose-majority": Event(
+        mishaps.lose_majority, lambda life: len(life.bed.voters()) > 1, "scale", disturbs=True, spares=("one-node",)
+    ),
     "lose-all": Event(mishaps.lose_all, disturbs=True),
     "trial-restore": Event(mishaps.trial_restore),
     "mistaken-restore": Event(mishaps.mistaken_restore),
@@ -64,6 +82,11 @@ def feasible_pairs() -> set[str]:
     return pairs - {f"{name} upgrade" for name, event in EVENTS.items() if event.needs_upgrade}
 
 
+def feasible_meetings() -> set[str]:
+    """Each meeting is a kind of cluster, and an event that happens to it."""
+    return {f"{trait} {name}" for trait in TRAITS for name, event in EVENTS.items() if trait not in event.spares}
+
+
 def possible(life: Life) -> list[str]:
     return [
         name
@@ -72,8 +95,13 @@ def possible(life: Life) -> list[str]:
     ]
 
 
-def draw(random: Random, names: list[str], last: str, missing: set[str]) -> str:
-    """Returns a step: an event, and the seed of its details. It prefers events that lead to missing pairs."""
+def draw(random: Random, names: list[str], last: str, missing: set[str], unmet: set[str]) -> str:
+    """Returns a step: an event, and the seed of its details.
+
+    It prefers the events in `unmet`, which this kind of cluster has not met, and then those that lead to missing pairs.
+    """
+    if wanted := [name for name in names if name in unmet and "upgrade" not in names]:
+        names = wanted
     pairs = [pair.split() for pair in sorted(missing) if ("upgrade" in pair) == ("upgrade" in names)]
     if "upgrade" in names and any(second == "upgrade" for _, second in pairs):
         pairs = [[first, second] for first, second in pairs if second == "upgrade"]
@@ -90,5 +118,6 @@ def happen(life: Life, step: str) -> None:
     life.terminal.note(f"=== {step}")
     life.is_disturbed |= event.disturbs or event.lingers
     event.act(life, Random(seed))
+    life.note_tolerance()
     if not event.lingers:
         life.audit(is_thorough=event.disturbs)

@@ -1,7 +1,9 @@
 """Hosts with systemd and sshd, from tests/beds/hosts. The operator manages them as the manual's pages for SSH say."""
 
+import contextlib
 import re
 import shlex
+from collections.abc import Iterator
 from pathlib import Path
 from random import Random
 
@@ -27,21 +29,28 @@ trap finish EXIT
 
 class HostsBed(Bed):
     store_host = "10.0.0.254"
-    # The hosts have the real time.
-    lacks = frozenset({"months", "shut-down"})
+    lacks = frozenset(
+        # The hosts have the real time.
+        ["months", "shut-down"]
+        # They have no disks of their own.
+        + ["power-cut", "full-disk", "frozen-disk"]
+        # Deployments over SSH have no external CA. Only local nodes have the set-up for the others.
+        + ["external-ca", "passwords", "program", "large"]
+    )
 
     @staticmethod
     def launcher(directory: Path) -> list[str]:
         return ["bash", "-c", LAUNCH, str(HOSTS)]
 
-    def __init__(self, operator: Operator) -> None:
-        super().__init__(operator)
+    def __init__(self, operator: Operator, kind: list[str]) -> None:
+        super().__init__(operator, kind)
         Path("bin/hosts").symlink_to(HOSTS)
         self.settings["etcd"] = "https://0.0.0.0:2379"
         # The hosts that no disaster has taken, also those that are off or have left the cluster.
         self.hosts: set[str] = set()
         self.lost_hosts: list[str] = []
         self.has_context = False
+        self.moves = 0
         self.is_upgrade_open = False
         self.will_roll_back = False
         operator.manual_steps["E0243"] = self.follow_on_host
@@ -106,18 +115,21 @@ class HostsBed(Bed):
         self.select_context()
 
     def kill(self, nodes: list[Node]) -> None:
+        self.was_silent = True
         for host in map(self.host, nodes):
             self.control("off", host)
             self.repair_later(host, "on")
 
     def cut_off(self, node: Node, random: Random) -> None:
         if self.pid(node):
+            self.was_silent = True
             self.control("cut", self.host(node))
             # A host that is off has no cable to plug in.
             self.repair_later(self.host(node), "on", "heal")
 
     def lose_disk(self, node: Node) -> None:
         """Half of the machines are reinstalled. The nodes of the others keep their names on new machines."""
+        self.was_silent = True
         if node.machine % 2:
             self.control("wipe", self.host(node))
         else:
@@ -162,26 +174,51 @@ class HostsBed(Bed):
             for node in lost:
                 node.machine = self.new_machine()
         if random.random() < 0.3:
-            self.terminal.note("a colleague takes over, who has no context")
-            self.terminal.export("RAFTCTL_HOME", str(Path(f"home-{random.randrange(10**6)}").absolute()))
-            self.has_context = False
+            self.forget_context(Path(f"home-{random.randrange(10**6)}").absolute())
         self.provide_hosts()
+
+    def forget_context(self, home: Path) -> None:
+        self.terminal.note("a colleague takes over, who has no context")
+        self.terminal.export("RAFTCTL_HOME", str(home))
+        self.has_context = False
+
+    @contextlib.contextmanager
+    def empty_laptop(self, home: Path) -> Iterator[str]:
+        self.forget_context(home)
+        self.apply()
+        yield "raftctl"
+
+    def move(self, nodes: list[Node]) -> None:
+        self.was_silent = True
+        # The laptop has this file mounted, so it must not be replaced.
+        names = Path("bed/hosts")
+        for host in map(self.host, nodes):
+            self.control("off", host)
+            self.moves += 1
+            self.terminal.note(f"{host} gets the address 10.0.0.{100 + self.moves}")
+            names.write_text(re.sub(rf"(?m)^\S+ {host}$", f"10.0.0.{100 + self.moves} {host}", names.read_text()))
+        for host in map(self.host, nodes):
+            self.control("up", host)
+        self.apply()
+
+    def strand_write(self, leader: str, write: str) -> None:
+        """A host that is cut off gets no write from the laptop either, so the logs of hosts have none."""
 
     def recover(self, survivors: list[Node]) -> str:
         output = self.operator.insist("raftctl recover prod.yaml --yes")
         self.select_context()
         if self.is_upgrade_open:
             self.operator.repairs.insert(0, self.finish_upgrade)
-        return output.text
+        return output.notes
 
-    def restore(self) -> str:
+    def restore(self, archive: str) -> str:
         fresh = " --fresh" if self.has_context else ""
-        said = self.operator.restore(f"{UP}{fresh} --restore {shlex.quote(self.archive)}").text
+        said = self.operator.restore(f"{UP}{fresh} --restore {shlex.quote(archive)}").notes
         self.select_context()
         return said
 
-    def bring_back(self) -> str:
-        for host in self.lost_hosts:
+    def bring_back(self, only_one: bool) -> str:
+        for host in self.lost_hosts[:1] if only_one else self.lost_hosts:
             self.control("on", host)
         return f"ssh ops@{self.lost_hosts[0]} sudo -u raftctl raftctl"
 

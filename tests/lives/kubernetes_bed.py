@@ -44,14 +44,17 @@ class KubernetesBed(Bed):
         + ["interrupt"]
         # The kubelet would start the node again before the damage is done.
         + ["damage-file"]
+        # These are written for nodes that raftctl starts itself, and whose disks and addresses the test controls.
+        + ["power-cut", "full-disk", "frozen-disk", "new-addresses", "move-store", "empty-laptop", "locks", "logs"]
+        + ["one-node", "pair", "external-ca", "passwords", "program", "large"]
     )
 
     @staticmethod
     def launcher(directory: Path) -> list[str]:
         return ["bash", "-c", LAUNCHER, str(SCRIPT)]
 
-    def __init__(self, operator: Operator) -> None:
-        super().__init__(operator)
+    def __init__(self, operator: Operator, kind: list[str]) -> None:
+        super().__init__(operator, kind)
         self.image = ""
         self.backup_keys = ""
         self.has_context = False
@@ -212,7 +215,7 @@ class KubernetesBed(Bed):
     def recover(self, survivors: list[Node]) -> str:
         return self.await_new_cluster(Rule.FAILING_ADVICE)
 
-    def restore(self) -> str:
+    def restore(self, archive: str) -> str:
         return self.await_new_cluster(Rule.BROKEN_PROMISE)
 
     def await_new_cluster(self, rule: Rule) -> str:

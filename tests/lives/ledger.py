@@ -23,6 +23,9 @@ class Rule(Enum):
     CIRCULAR_ADVICE = "advice goes in a circle"
     NO_WAY_OUT = "a command keeps failing, and gives no advice to follow"
     CRASH = "a command hangs, or a process crashes"
+    KILLED = "the kernel has killed a node"
+    LOST_LOCK = "a lock or a watch is lost although a majority is healthy"
+    WRONG_LOG = "an offline command contradicts the ledger"
 
 
 class Fault(Exception):
@@ -85,6 +88,27 @@ class Ledger:
     def has_written_since(self, application: str, time: float) -> bool:
         return application in self.newest and self.newest[application].sent >= time
 
+    def acknowledged_since(self, application: str, time: float) -> set[str]:
+        with self.lock:
+            writes = [(key, write) for key, write in self.writes.items() if write.application == application]
+        return {key for key, write in writes if write.revision and write.sent >= time}
+
+    def revisions(self, application: str) -> set[int]:
+        """Those of the writes that were answered, and have not been given up."""
+        with self.lock:
+            writes = [write for write in self.writes.values() if write.application == application]
+        return {write.revision for write in writes if write.acknowledged and write.revision}
+
+    def contradiction(self, claims: list[tuple[str, bool]], final_keys: set[str]) -> str:
+        """A log claims for some keys that their write has taken effect, or has not. No key is ever deleted."""
+        effective = [key for key, has_effect in claims if has_effect]
+        for key, has_effect in claims:
+            if has_effect and key not in final_keys:
+                return f"lists {key} as carried out, but the cluster never had it"
+            if not has_effect and key in final_keys and key not in effective:
+                return f"lists {key} as refused, but the cluster has it"
+        return "lists a write as carried out twice" if len(set(effective)) < len(effective) else ""
+
     def time_of(self, application: str, revision: int) -> float:
         """A state at this revision has every write that was acknowledged before the returned time."""
         with self.lock:
@@ -110,12 +134,15 @@ class Ledger:
         with self.lock:
             self.writes = {key: write for key, write in self.writes.items() if not first <= key < end}
 
-    def judge(self, items: dict[str, Item], complete_until: float) -> None:
-        """Raises a fault unless a state has all writes up to that time, each once, and nothing wrong."""
+    def judge(self, items: dict[str, Item], complete_until: float, without: str = "") -> None:
+        """Raises a fault unless a state has all writes up to that time, each once, and nothing wrong.
+
+        `without` names an application whose writes are elsewhere.
+        """
         if self.faults:
             raise self.faults.pop(0)
         with self.lock:
-            writes = dict(self.writes)
+            writes = {key: write for key, write in self.writes.items() if write.application != without}
         due = [key for key, write in writes.items() if write.acknowledged and write.acknowledged < complete_until]
         lost = [key for key in due if key not in items]
         if lost:

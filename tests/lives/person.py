@@ -1,12 +1,14 @@
 """The operator, who types commands, and follows the printed advice until they succeed and the check passes."""
 
+import contextlib
+import re
 import signal
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
-from advice import Complaint, commands_in, complaint_in, option_in
+from advice import Complaint, complaint_in
 from ledger import Fault, Rule
 from terminal import Output, Terminal, attempts
 
@@ -20,12 +22,20 @@ REACTION = 2
 # How long advice may take to show its effect, before it is followed once more.
 EFFECT = 30
 MAX_DEPTH = 3
+# After these words, FILE is the cluster file.
+TAKE_THE_FILE = ["up", "up -d", "recover", "upgrade", "keep-cluster"]
+# With JSON, raftctl prints its notes and its progress only if it is verbose.
+QUIET_RAFTCTL = re.compile(r"(^|; )(RAFTCTL_HOME=\S+ )?raftctl (?!.* (-v|--verbose)\b)[^|;>]*$")
 
 
 class Operator:
     def __init__(self, terminal: Terminal) -> None:
         self.terminal = terminal
-        self.placeholders = {"FILE": "prod.yaml"}
+        self.placeholders = {f"{command} FILE": f"{command} prod.yaml" for command in TAKE_THE_FILE}
+        # Commands that need another one in a second terminal, by their words.
+        self.companions: dict[str, str] = {}
+        # What to do about a problem whose JSON has no list of commands.
+        self.usual_remedy: Callable[[], object] = lambda: None
         # Each ends a fault that raftctl cannot repair, such as a partition.
         self.repairs: list[Callable[[], object]] = []
         # Advice that is more than a command, such as to restart an application, by its code.
@@ -48,13 +58,17 @@ class Operator:
 
     def type(self, line: str) -> Output:
         """Runs a command once, and confirms its question."""
-        if self.interruption:
-            output = self.terminal.interrupt(line, *self.interruption)
-            self.interruption = None
-            self.has_read += output.text
-            return output if output.ok else self.resume(output)
-        output = self.terminal.run(line)
-        self.has_read += output.text
+        if QUIET_RAFTCTL.search(line):
+            line += " -v"
+        interruption, self.interruption = self.interruption, None
+        with contextlib.ExitStack() as terminals:
+            for words, companion in self.companions.items():
+                if words in line:
+                    terminals.enter_context(self.terminal.beside(companion))
+            output = self.terminal.interrupt(line, *interruption) if interruption else self.terminal.run(line)
+        self.has_read += output.notes
+        if interruption and not output.ok:
+            return self.resume(output)
         if complaint_in(output.stderr).code == NOT_CONFIRMED and "--yes" not in line:
             return self.type(f"{line} --yes")
         return output
@@ -63,7 +77,7 @@ class Operator:
         """Repeats a command. If it had made its cluster already, only its first words describe the data."""
         output = self.type(interrupted.line)
         complaint = complaint_in(output.stderr)
-        starts = [command for command in commands_in(complaint.advice, {}) if "cluster start" in command]
+        starts = [command for command in complaint.remedies({}) if "cluster start" in command]
         if complaint.code == EXISTS and starts:
             self.follow(complaint, on_machine_of(interrupted.line, starts[0]), 0)
             return replace(interrupted, status=0)
@@ -82,7 +96,6 @@ class Operator:
             if self.repair():
                 continue
             complaint = complaint_in(output.stderr)
-            option = option_in(complaint.advice)
             command = self.command_for(complaint)
             if command:
                 command = on_machine_of(line, command)
@@ -98,9 +111,6 @@ class Operator:
                 self.followed[complaint.code] += 1
             elif command or complaint.code in self.manual_steps:
                 self.follow(complaint, command, depth)
-            elif option and option not in line:
-                line = f"{line} {option}"
-                self.followed[complaint.code] += 1
             elif output.status == 2:
                 break
             else:
@@ -122,10 +132,10 @@ class Operator:
         raise Fault(Rule.BROKEN_PROMISE, str(output))
 
     def command_for(self, complaint: Complaint) -> str | None:
-        return next(iter(commands_in(complaint.advice, self.placeholders)), None)
+        return next(iter(complaint.remedies(self.placeholders)), None)
 
     def can_follow(self, complaint: Complaint) -> bool:
-        return complaint.code in self.manual_steps or self.command_for(complaint) is not None
+        return complaint.code in self.manual_steps or complaint.commands is None or bool(self.command_for(complaint))
 
     def follow(self, complaint: Complaint, command: str | None, depth: int) -> None:
         self.terminal.note(f"the advice of {complaint.code}:")
@@ -134,10 +144,12 @@ class Operator:
             self.manual_steps[complaint.code](complaint)
         elif command:
             self.insist(command, depth + 1)
+        elif not depth:
+            self.usual_remedy()
 
     def follow_status(self, complaint: Complaint, depth: int) -> None:
         """Much advice is to look at the status, which then has the command."""
-        if "status" in complaint.advice:
+        if any(" status" in line for _, line in complaint.commands or []):
             problem = next(filter(self.can_follow, problems_in(self.terminal.look(CHECK))), None)
             if problem:
                 self.follow(problem, self.command_for(problem), depth)
@@ -181,4 +193,4 @@ def problems_in(check: Output) -> list[Complaint]:
     serious = [problem for problem in problems if problem["severity"] != "info"]
     if not serious and not check.ok:
         return [complaint_in(check.stderr)]
-    return [Complaint(problem["code"], problem["message"], problem["fix"] or "") for problem in serious]
+    return [Complaint.of(problem) for problem in serious]

@@ -14,8 +14,9 @@ from dataclasses import asdict, dataclass, field, replace
 from itertools import pairwise
 from pathlib import Path
 
-from events import feasible_pairs
+from events import feasible_meetings, feasible_pairs
 from live import BEDS, Order, Result
+from local_bed import remove_groups
 
 HERE = Path(__file__).resolve().parent
 
@@ -31,6 +32,9 @@ def run(order: Order, parent: Path) -> tuple[Result, Path]:
     with log.open("w") as output:
         command = [*isolate, sys.executable, "-B", str(HERE / "live.py")]
         subprocess.run(command, cwd=directory, stdin=subprocess.DEVNULL, stdout=output, stderr=output, check=False)
+    remove_groups(directory)
+    for image in directory.glob("*.img"):
+        image.unlink()
     if not (directory / "result.json").exists():
         return Result(rule="the test bed has failed", detail=log.read_text()), directory
     return Result(**json.loads((directory / "result.json").read_text())), directory
@@ -46,6 +50,7 @@ class Totals:
     days: int = 0
     writes: int = 0
     pairs: list[str] = field(default_factory=list)
+    meetings: list[str] = field(default_factory=list)
     advice: dict[str, int] = field(default_factory=dict)
     repeated: dict[str, int] = field(default_factory=dict)
 
@@ -59,24 +64,30 @@ class Totals:
         self.days += result.days
         self.writes += result.writes
         self.pairs = sorted({*self.pairs, *map(" ".join, pairwise(names[max(0, first - 1) :]))})
+        self.meetings = sorted({*self.meetings, *result.meetings})
         self.advice = dict(Counter(self.advice) + Counter(result.advice))
         self.repeated = dict(Counter(self.repeated) + Counter(result.repeated))
 
     def missing_pairs(self) -> list[str]:
         return sorted(feasible_pairs() - set(self.pairs))
 
+    def missing_meetings(self) -> list[str]:
+        return sorted(feasible_meetings() - set(self.meetings))
+
     def __str__(self) -> str:
-        feasible = len(feasible_pairs())
-        missing = self.missing_pairs()
         lines = [
             f"without a fault: {self.lives} lives, {self.events} events, {self.writes} writes",
             f"calendar: {self.days / 365:.1f} years, of which the clusters ran for {self.running_days / 365:.1f}",
             f"advice followed: {sum(self.advice.values())} times, for {' '.join(sorted(self.advice)) or 'no code'}",
             f"commands repeated without advice: {self.repeated}",
-            f"pairs of events: {feasible - len(missing)} of {feasible}",
         ]
-        if 0 < len(missing) <= 40:
-            lines.append(f"missing: {', '.join(missing)}")
+        for what, feasible, missing in [
+            ("pairs of events", len(feasible_pairs()), self.missing_pairs()),
+            ("meetings of kinds and events", len(feasible_meetings()), self.missing_meetings()),
+        ]:
+            lines.append(f"{what}: {feasible - len(missing)} of {feasible}")
+            if 0 < len(missing) <= 40:
+                lines.append(f"missing: {', '.join(missing)}")
         return "\n".join(lines)
 
 
@@ -116,6 +127,7 @@ def report(order: Order, failure: Result, directory: Path, shorten_seconds: floa
 
     shortest = shorten(failure, replay, shorten_seconds)
     command = ["tests/lives/run.py", "replay", "--bed", order.bed, "--raftctl", order.raftctl]
+    command += ["--kind", ",".join(failure.kind)]
     if order.previous and (shortest is failure or replay_order(order, shortest.steps).previous):
         command += ["--previous", order.previous]
     return "\n".join(

@@ -37,7 +37,7 @@ def soak(life: Life, seed: int, minutes: float) -> list[str]:
         began = time.monotonic()
         names = [name for name in events.possible(life) if name in EVENTS]
         try:
-            events.happen(life, events.draw(random, names, "", set()))
+            events.happen(life, events.draw(random, names, "", set(), set()))
             life.audit()
             delete_old_keys(life)
             # A leader has the most to keep.

@@ -33,13 +33,24 @@ class Store(ThreadingHTTPServer):
         self.calendar = calendar
         self.objects: dict[str, Object] = {}
         self.is_down = False
-        self.address = f"s3://backups/raftctl?endpoint=http://{host}:{PORT}"
+        # The folders that are gone for good. Each stands for a store of its own.
+        self.dead: set[str] = set()
+        self.endpoint = f"http://{host}:{PORT}"
+        self.lock = threading.Lock()
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def handle_error(self, request: Any, client_address: Any) -> None:
         # Killed nodes reset their connections.
         if not isinstance(sys.exception(), ConnectionError):
             super().handle_error(request, client_address)
+
+    def put_if(self, key: str, data: bytes, etag: str | None, must_be_new: bool) -> Object | None:
+        """A witness needs atomic conditional writes."""
+        with self.lock:
+            old = self.objects.get(key)
+            if (must_be_new and old) or (etag and (not old or old.etag != etag)):
+                return None
+            return self.put(key, data)
 
     def put(self, key: str, data: bytes) -> Object:
         now = self.calendar.now()
@@ -81,15 +92,20 @@ class Handler(BaseHTTPRequestHandler):
         key = unquote(url.path)[1:].partition("/")[2]
         length = int(self.headers.get("Content-Length", 0))
         body = self.rfile.read(length)
-        if self.server.is_down or len(body) < length:
+        query = dict(parse_qsl(url.query))
+        folder = (key or query.get("prefix", "")).partition("/")[0]
+        if self.server.is_down or folder in self.server.dead or len(body) < length:
             self.answer(503, b"<Error><Code>ServiceUnavailable</Code></Error>", {})
         elif self.command == "PUT":
-            self.answer(200, b"", {"ETag": self.server.put(key, body).etag})
+            if stored := self.server.put_if(key, body, self.headers["If-Match"], "If-None-Match" in self.headers):
+                self.answer(200, b"", {"ETag": stored.etag})
+            else:
+                self.answer(412, b"<Error><Code>PreconditionFailed</Code></Error>", {})
         elif self.command == "DELETE":
             self.server.objects.pop(key, None)
             self.answer(204, b"", {})
         elif not key:
-            self.answer(200, self.server.listing(dict(parse_qsl(url.query))), {})
+            self.answer(200, self.server.listing(query), {})
         elif stored := self.server.objects.get(key):
             self.send_object(stored)
         else:

@@ -1,5 +1,6 @@
 """The operator's terminal: it runs commands under a calendar that can be advanced, and keeps a transcript."""
 
+import contextlib
 import glob
 import json
 import os
@@ -88,6 +89,14 @@ class Output:
     def json(self) -> Any:
         return json.loads(self.stdout)
 
+    @property
+    def notes(self) -> str:
+        """All that the command has told its user. Some warnings are only in its document."""
+        is_document = self.stdout.startswith("{\n") and self.stdout.endswith("\n}\n") and "\n{\n" not in self.stdout
+        warnings = self.json().get("warnings", []) if is_document else []
+        texts = [warning["message"] if isinstance(warning, dict) else warning for warning in warnings]
+        return self.stderr + "".join(f"warning: {text}\n" for text in texts)
+
     def __str__(self) -> str:
         return f"`{self.line}` exits with {self.status}:\n{self.stderr[-2000:]}"
 
@@ -103,7 +112,8 @@ class Terminal:
         unwanted = re.compile("RAFTCTL_.*|.*_proxy", re.IGNORECASE)
         self.environment = {name: value for name, value in os.environ.items() if not unwanted.fullmatch(name)}
         self.environment["PATH"] = f"{Path('bin').absolute()}:{os.environ['PATH']}"
-        self.environment["RAFTCTL_HOME"] = str(Path("home").absolute())
+        self.environment["RAFTCTL_HOME"] = str(Path("disk/home").absolute())
+        self.environment["RAFTCTL_OUTPUT"] = "json"
 
     def install(self, raftctl: Path) -> None:
         link = Path("bin/new")
@@ -144,6 +154,28 @@ class Terminal:
         if output.status < 0 or "panicked at" in output.stderr:
             raise Fault(Rule.CRASH, str(output))
         return output
+
+    def scan(self, raftctl: str, prefix: str) -> list[Any]:
+        return [json.loads(row) for row in self.read(f"{raftctl} scan {prefix}").stdout.splitlines()]
+
+    def read(self, line: str) -> Output:
+        """Runs a read that a healthy cluster must answer."""
+        for _ in attempts(30):
+            output = self.look(line)
+            if output.ok:
+                return output
+        raise Fault(Rule.STALLED, str(output))
+
+    @contextlib.contextmanager
+    def beside(self, line: str) -> Iterator[None]:
+        """Runs a command in another terminal."""
+        self.tell(f"({line}) &")
+        process = self.start(f"({line}) >>other-terminal.log 2>&1")
+        try:
+            yield
+        finally:
+            os.killpg(process.pid, signal.SIGKILL)
+            finish(line, process)
 
     def interrupt(self, line: str, lines: int, how: signal.Signals) -> Output:
         """Lines of progress mark the steps of a command, on a fast machine as on a slow one."""

@@ -1,11 +1,14 @@
 """Shows that the judges of a life notice what they should. They need no cluster."""
 
+import json
 import unittest
 
 import growth
-from advice import commands_in, complaint_in, option_in
+import kinds
+from advice import Complaint, complaint_in
 from ledger import Fault, Item, Ledger, Rule, value_of
 from live import Result
+from logs import claims
 from search import shorten
 
 
@@ -52,23 +55,48 @@ class LedgerTest(unittest.TestCase):
         self.assertEqual(self.broken_rule(state(*"abcd")), Rule.FALLING_REVISION)
 
 
-class AdviceTest(unittest.TestCase):
-    def test_commands_are_cut_out_of_sentences(self):
-        for advice, commands in [
-            ("see `raftctl explain E0701`, then run `cluster up FILE`", ["raftctl cluster up prod.yaml"]),
-            ("replace it: mv a b; raftctl cluster up -d; then wait", ["mv a b; raftctl cluster up -d"]),
-            ("raftctl cluster up --restore 'a; b', or wait", ["raftctl cluster up --restore 'a; b'"]),
-            ("raftctl cert sign --ca DIR", []),
-            ("start it; only if it is gone: raftctl member remove n4", []),
-        ]:
-            self.assertEqual(commands_in(advice, {"FILE": "prod.yaml"}), commands)
+class LogTest(unittest.TestCase):
+    def contradiction(self, *entries):
+        claimed = []
+        for key, fields in entries:
+            claimed += claims({"keys": [{"op": "put", "key": key}], "outcome": "accepted"} | fields)
+        return Ledger().contradiction(claimed, final_keys={"kept"})
 
-    def test_the_error_of_a_quoted_log_is_not_that_of_the_command(self):
-        complaint = complaint_in("n1 | error[E0611]: stopped\nerror[E0214]: not confirmed\n  try:   use --yes\n")
-        self.assertEqual((complaint.code, option_in(complaint.advice)), ("E0214", "--yes"))
+    def test_a_write_that_never_took_effect_must_be_marked(self):
+        self.assertIn("never had it", self.contradiction(("lost", {"committed": True})))
+        self.assertIn("never had it", self.contradiction(("lost", {})))
+        self.assertEqual(self.contradiction(("lost", {"committed": None}), ("lost", {"committed": False})), "")
+
+    def test_a_write_has_its_effect_once(self):
+        self.assertIn("as refused", self.contradiction(("kept", {"outcome": "refused"})))
+        self.assertIn("twice", self.contradiction(("kept", {}), ("kept", {})))
+        self.assertEqual(self.contradiction(("kept", {}), ("kept", {"outcome": "no_effect"})), "")
+
+
+class AdviceTest(unittest.TestCase):
+    def test_only_complete_commands_without_a_condition_are_pasted(self):
+        commands = (
+            ("reads", "raftctl explain E0701"),
+            ("last_resort", "raftctl member remove n4"),
+            ("template", "raftctl cert sign --ca DIR"),
+            ("template", "raftctl cluster start n2"),
+            ("template", "raftctl cluster up FILE"),
+            ("changes", "mv a b; raftctl cluster up -d"),
+        )
+        remedies = Complaint("E0701", "", commands=commands).remedies({"up FILE": "up prod.yaml"})
+        self.assertEqual(remedies, ["raftctl cluster up prod.yaml", "mv a b; raftctl cluster up -d"])
+
+    def test_english_is_never_a_command(self):
+        error = {"schema": "raftctl.error/v1", "code": "E0702", "message": "down", "fix": "raftctl cluster start n1"}
+        complaint = complaint_in(f"n1 | error[E0611]: stopped\n{json.dumps(error, separators=(',', ':'))}\n")
+        self.assertEqual((complaint.code, complaint.remedies({})), ("E0702", []))
 
 
 class SearchTest(unittest.TestCase):
+    def test_seeds_draw_every_kind_that_the_bed_can_have(self):
+        drawn = {trait for seed in range(100) for trait in kinds.draw(seed, frozenset({"pair", "large"}))}
+        self.assertEqual(drawn, set(kinds.TRAITS) - {"pair", "large"})
+
     def test_a_failure_keeps_only_the_steps_that_break_the_same_rule(self):
         def replay(steps):
             return Result(steps, rule="lost" if {"c", "h"} <= set(steps) else "another rule")

@@ -1,0 +1,37 @@
+"""Control groups with the memory that the manual asks for."""
+
+from pathlib import Path
+
+
+def documented_mib(keys: int, key_and_value_bytes: int) -> int:
+    """The formula in docs/reference/limits.md."""
+    return (keys * (key_and_value_bytes + 90) // 2**20 + 97) * 4 // 3
+
+
+def parent_of_groups() -> Path:
+    lines = [line.split(":", 2) for line in Path("/proc/self/cgroup").read_text().splitlines()]
+    own = [path for _, controllers, path in lines if "memory" in controllers.split(",")]
+    # In version 2, a group with processes cannot have limited children.
+    return Path(f"/sys/fs/cgroup/memory{own[0]}" if own else "/sys/fs/cgroup")
+
+
+class Group:
+    """A control group of version 1 or 2."""
+
+    def __init__(self, name: str, mib: int) -> None:
+        self.path = parent_of_groups() / name
+        self.path.mkdir()
+        self.is_first_version = (self.path / "memory.limit_in_bytes").exists()
+        limit, swap = ("limit_in_bytes", "swappiness") if self.is_first_version else ("max", "swap.max")
+        (self.path / f"memory.{limit}").write_text(str(mib << 20))
+        if (self.path / f"memory.{swap}").exists():
+            (self.path / f"memory.{swap}").write_text("0")
+
+    def number(self, file: str, name: str) -> int:
+        return int(dict(line.split() for line in (self.path / file).read_text().splitlines())[name])
+
+    def kills(self) -> int:
+        return self.number("memory.oom_control" if self.is_first_version else "memory.events", "oom_kill")
+
+    def used_mib(self) -> int:
+        return self.number("memory.stat", "rss" if self.is_first_version else "anon") >> 20
