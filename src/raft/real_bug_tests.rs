@@ -65,6 +65,24 @@ fn pre_votes_work_between_different_terms() {
     assert_eq!(core.term(), Term(5));
 }
 
+/// R17, R22.
+#[test]
+fn a_leader_that_steps_down_without_a_quorum_keeps_its_vote() {
+    let mut core = leader(Options::default());
+    let (term, last) = (core.term(), core.last());
+    let later = NOW + Options::default().election_timeout;
+    core.tick(later);
+    settle(&mut core, later);
+    assert_eq!((core.role(), core.term()), (Role::Follower, term));
+    let request = VoteRequest { pre: false, asked: term, last, force: false, nonce: 1 };
+    deliver(&mut core, later, 2, term, Message::Vote(request));
+    let refused = Some(VoteRefusal::AlreadyVoted { to: NodeId(1) });
+    assert_eq!(
+        settle(&mut core, later),
+        [Message::VoteReply(VoteReply { pre: false, asked: term, nonce: 1, refused })]
+    );
+}
+
 /// R47.
 #[test]
 fn the_commit_index_is_the_median_and_not_the_most_frequent_index() {
