@@ -122,6 +122,19 @@ impl Account {
         self.0.push(Occurrence { at_ms, nodes: vec![node], what: Happening::Elected { term, votes } });
     }
 
+    /// The present end of the account, for `sum_up`.
+    pub fn mark(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Replaces the requests and acts since `mark` with one sentence. Elections stay.
+    pub fn sum_up(&mut self, mark: usize, at_ms: u64, says: String) {
+        // An election may have removed earlier lines.
+        let since = self.0.split_off(mark.min(self.0.len()));
+        self.happens(at_ms, says);
+        self.0.extend(since.into_iter().filter(|one| !matches!(one.what, Happening::Did(_) | Happening::Request(_))));
+    }
+
     fn add(&mut self, at_ms: u64, node: usize, what: Happening) {
         let mut recent = self.0.iter_mut().rev().take(LINES_BACK);
         let same = recent.find(|occurrence| {
@@ -219,6 +232,18 @@ mod tests {
         let lines = says(&account);
         assert_eq!(lines[0], "… 8 votes and requests are left out from here on …");
         assert_eq!((lines.len(), lines.iter().filter(|line| line.contains("dropped")).count()), (LINES_MAX, 12));
+    }
+
+    #[test]
+    fn a_summary_replaces_requests_and_acts_but_no_campaign() {
+        let mut account = Account::default();
+        account.happens(0, "n1 was cut off".into());
+        let mark = account.mark();
+        account.requests(1, "asked".into());
+        account.campaigns(2, 1, 2);
+        account.does(3, 0, "stored entry 1".into());
+        account.sum_up(mark, 1, "clients wrote".into());
+        assert_eq!(says(&account), ["n1 was cut off", "clients wrote", "n2 asked for votes in term 2"]);
     }
 
     #[test]

@@ -223,10 +223,11 @@ impl Checks {
         self.leaders.get(&term).copied()
     }
 
-    /// A vote stays stored until its term ends.
+    /// A vote stays stored until its term ends. A candidate's own vote matters only if it has won with it.
     pub fn keeps_vote(&self, member: &Member, at: usize) -> Checked {
         let term = member.stored.current_term;
-        let Some(candidate) = self.votes.get(&(at, term)).filter(|candidate| **candidate != at) else { return Ok(()) };
+        let matters = |candidate: &&usize| **candidate != at || self.leader_of(term) == Some(at);
+        let Some(candidate) = self.votes.get(&(at, term)).filter(matters) else { return Ok(()) };
         hold(member.stored.voted_for.is_some(), Promise::OneVote, || {
             format!("{} stores that it has not voted in term {term}, and has voted for {}", name(at), name(*candidate))
         })
@@ -438,6 +439,7 @@ impl Checks {
                 })
             }
             Message::AppendEntries { prev_log_index, entries, .. } => {
+                self.sends_after(to, *prev_log_index);
                 self.sends_up_to(to, prev_log_index.saturating_add(entries.len() as u64));
                 self.leads(members, at, term)
             }
@@ -472,6 +474,11 @@ impl Checks {
                 Ok(())
             }
         }
+    }
+
+    /// A follower gets entries after `previous`, so its refusals of later ones no longer count against the leader.
+    fn sends_after(&mut self, to: usize, previous: u64) {
+        self.refusals.retain(|(follower, _, index), _| *follower != to || *index <= previous);
     }
 
     /// A follower gets entries up to `last`, so its confirmations of earlier ones no longer count against the leader.
@@ -657,6 +664,16 @@ mod tests {
     }
 
     #[test]
+    fn a_node_that_has_led_a_term_keeps_its_own_vote() {
+        let (mut checks, members) = (Checks::default(), members(&[&[], &[], &[]]));
+        assert_eq!(checks.votes(0, 1, 0), Ok(()));
+        assert_eq!(checks.keeps_vote(&members[0], 0), Ok(()), "no leader relies on this vote");
+        assert_eq!(checks.reaches(&members, 1, 0, &Message::RequestVoteReply { term: 1, vote_granted: true }), Ok(()));
+        assert_eq!(checks.leads(&members, 0, 1), Ok(()));
+        assert_eq!(broken(checks.keeps_vote(&members[0], 0)).0, Promise::OneVote);
+    }
+
+    #[test]
     fn committed_entries_stay_on_a_majority_and_in_every_later_leader() {
         let (mut checks, mut members) = (Checks::default(), members(&[&[1], &[1], &[]]));
         members[0].commit = 1;
@@ -716,6 +733,28 @@ mod tests {
             assert_eq!(checks.reaches(&members, 1, 0, &refusal), Ok(()));
         }
         assert!(broken(refuses(&mut checks)).1.contains("has refused 20 times what follows entry 2"));
+    }
+
+    /// In a long repair, each heartbeat adds one more append to those in flight.
+    #[test]
+    fn refusals_no_longer_count_once_the_leader_has_sent_earlier_entries() {
+        let (mut checks, members) = (Checks::default(), members(&[&[1, 1, 1], &[1], &[]]));
+        checks.leaders.insert(1, 0);
+        let append = |prev_log_index| Message::AppendEntries {
+            term: 1,
+            leader_id: "n1".into(),
+            prev_log_index,
+            prev_log_term: 1,
+            entries: Vec::new(),
+            leader_commit: 0,
+        };
+        let refusal = Message::AppendEntriesReply { term: 1, success: false, match_index: 0 };
+        assert_eq!(checks.says(&members, 1, 0, &refusal, Some(&append(3))), Ok(()));
+        (0..REFUSALS_MAX).for_each(|_| assert_eq!(checks.reaches(&members, 1, 0, &refusal), Ok(())));
+        for (previous, is_blamed) in [(3, true), (2, false)] {
+            assert_eq!(checks.says(&members, 0, 1, &append(previous), None), Ok(()));
+            assert_eq!(checks.says(&members, 1, 0, &refusal, Some(&append(3))).is_err(), is_blamed);
+        }
     }
 
     #[test]

@@ -9,8 +9,8 @@ use super::plan::Fate::{Late, Lost};
 use super::plan::MessageKind::{Acknowledgement, Entries, Heartbeat, Refusal, Snapshot, Vote, VoteRequest};
 use super::plan::Minority::{CutOff, Down, Slow, Unheard};
 use super::plan::PlanStep::{
-    Add, Ask, AskAgain, AwaitAnswers, AwaitCampaign, AwaitCommit, AwaitLeader, Catch, CrashAll, CrashStoring, GiveUp,
-    Heal, Impair, ReadBack, Remove, Replay, RequireLeader, RequireRecovery, Restart, Start, Storm, Wait,
+    Add, Ask, AskAgain, AwaitAnswers, AwaitCampaign, AwaitCommit, AwaitLeader, Catch, CrashAll, CrashStoring, Fill,
+    GiveUp, Heal, Impair, ReadBack, Remove, Replay, RequireLeader, RequireRecovery, Restart, Start, Storm, Wait,
 };
 use super::plan::Who::{Follower, Isolated, LastLeader, Leader, Node};
 use super::plan::{Group, MEMBERS, Minority, PlanStep, REPEATS, Sent, has_crashes, has_cuts};
@@ -26,8 +26,17 @@ const HEARTBEAT: PlanStep = Wait(60);
 /// Length of a total loss of messages. It exceeds the election timeouts of the paper.
 const BLACKOUT_MS: u64 = 350;
 
+/// How far the logs of a plan drift apart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Drift {
+    /// By a few entries, in each of several rounds.
+    Short,
+    /// By more than this number of entries, in a single round.
+    Long(u64),
+}
+
 /// The steps of one plan, with the faults of this level.
-pub(super) fn steps(level: usize, nodes: usize, rng: &mut SeededRng) -> Vec<PlanStep> {
+pub(super) fn steps(level: usize, nodes: usize, drift: Drift, rng: &mut SeededRng) -> Vec<PlanStep> {
     let mut draft = Draft { level, nodes, rng, steps: vec![AwaitLeader] };
     if level == MEMBERS {
         // Four members can both grow and shrink.
@@ -35,8 +44,9 @@ pub(super) fn steps(level: usize, nodes: usize, rng: &mut SeededRng) -> Vec<Plan
     }
     // A removed node never returns, so the members can change only a few times.
     let rounds = if level == MEMBERS { ROUNDS / 2 } else { ROUNDS };
-    for _ in 0..rounds {
-        draft.round();
+    match drift {
+        Drift::Short => (0..rounds).for_each(|_| draft.round()),
+        Drift::Long(length) => draft.long_round(length),
     }
     draft.steps
 }
@@ -71,6 +81,18 @@ impl Draft<'_> {
         }
         let missing = *self.rng.pick(&[None, Some(Group::MedianLogs), Some(Group::MedianLogs)]);
         self.recover(missing);
+    }
+
+    /// Two leaders fill the same indexes. A third one has to find where the logs agree, and needs the first one's copy.
+    fn long_round(&mut self, length: u64) {
+        if self.rng.coin() {
+            self.serve();
+        }
+        // Either log may be the longer one.
+        let [lost, committed] = [(); 2].map(|()| Fill(LastLeader, length + self.rng.between(2, 8)));
+        self.impair(&[CutOff], Group::Leader);
+        self.steps.extend([lost, RequireLeader, committed]);
+        self.recover(Some(Group::Leader));
     }
 
     fn add_one_of(&mut self, choices: &[&[PlanStep]]) {

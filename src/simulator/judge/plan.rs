@@ -5,8 +5,9 @@
 //! for one hazard, the others are random.
 
 use super::clients::{KEYS, Op};
+use super::extremes::Drift;
 use super::hazards::{self, NodesAndSteps, some_of};
-use super::terms::Pace::{Hasty, Steady};
+use super::terms::Pace::{Hasty, Idle, Steady};
 use super::{extremes, terms};
 use crate::sim::rng::SeededRng;
 
@@ -92,6 +93,8 @@ pub(super) enum PlanStep {
     AwaitCampaign,
     /// Lose all vote requests until two candidates have the same term.
     AwaitRivals,
+    /// Lose all vote requests until this node no longer leads. A leader need not resign, so the wait may time out.
+    AwaitResignation(Who),
     /// Wait until one more entry is committed.
     AwaitCommit,
     /// Wait until all nodes that this one reaches have its last entry.
@@ -111,6 +114,8 @@ pub(super) enum PlanStep {
     /// Let all clients stop waiting, so that they can ask again.
     GiveUp,
     Ask(Who, Op),
+    /// Send this node a number of writes. If it is connected, each waits for the answer to the one before.
+    Fill(Who, u64),
     /// Make one more node a member.
     Add,
     /// Remove this node from the members. It ends afterwards.
@@ -260,6 +265,10 @@ const COMMANDS_MAX: u64 = 40;
 /// The same for the few runs that need a long log, or time for several changes of the members.
 const COMMANDS_MAX_RARELY: u64 = 150;
 
+/// In one plan of each even seed, two logs conflict in more entries than this. Programs limit their batches, buffers
+/// and searches, and only a log beyond a limit tests it. The cost grows with the square of the length.
+const CONFLICT_LENGTHS: [u64; 3] = [32, 64, 128];
+
 /// The first seed with steered plans. The seeds before it find the simple mistakes, with simpler stories.
 const FIRST_STEERED_SEED: u64 = 7;
 
@@ -270,7 +279,7 @@ impl Plan {
             _ if seed < FIRST_STEERED_SEED => vec![],
             1 | 2 | MEMBERS => vec![],
             3 => vec![(3, Steady)],
-            5 => [[(3, Steady); 3], [(3, Hasty); 3]].concat(),
+            5 => [&[(3, Steady); 3][..], &[(3, Hasty); 3], &[(3, Idle)]].concat(),
             6 => vec![(5, Steady); 5],
             READS => vec![(3, Steady), (3, Steady), (5, Steady)],
             _ => vec![(3, Steady); 2],
@@ -298,11 +307,15 @@ impl Plan {
             _ => &[3; 5],
         };
         let mut rng = SeededRng::stream(seed, PURPOSE_EXTREMES + 100 * level as u64);
-        let plan = |&nodes: &usize| {
-            let steps = extremes::steps(level, nodes, &mut rng);
+        let long = (level == 5 && seed >= FIRST_STEERED_SEED && seed.is_multiple_of(2)).then(|| {
+            let at = (seed - FIRST_STEERED_SEED) / 2 % CONFLICT_LENGTHS.len() as u64;
+            (3, Drift::Long(CONFLICT_LENGTHS[at as usize]))
+        });
+        let plan = |(nodes, drift)| {
+            let steps = extremes::steps(level, nodes, drift, &mut rng);
             Plan { level, seed, nodes, steps, log_max: std::array::from_fn(|_| *rng.pick(&LOG_MAX_CHOICES)) }
         };
-        sizes.iter().map(plan).collect()
+        sizes.iter().map(|nodes| (*nodes, Drift::Short)).chain(long).map(plan).collect()
     }
 
     /// The first plan of a seed; the first seeds of a level have the plans that are made for a hazard.

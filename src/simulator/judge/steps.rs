@@ -140,6 +140,7 @@ impl JudgedCluster<'_> {
             | PlanStep::RequireLeader => {}
             PlanStep::RequireRecovery => self.require_recovery(true)?,
             PlanStep::Impair(fault, group) => self.impair(*fault, &self.group(*group))?,
+            PlanStep::AwaitResignation(_) => self.network.campaigns = Campaigns::Nobody,
             PlanStep::AwaitRivals => {
                 self.voter = None;
                 self.network.campaigns = Campaigns::Nobody;
@@ -148,12 +149,8 @@ impl JudgedCluster<'_> {
             PlanStep::Replay(who, kind, sent) => self.find(*who).map_or(Ok(()), |at| self.replay(at, *kind, *sent))?,
             PlanStep::ReadBack(who) => self.find(*who).map_or(Ok(()), |at| self.read_back(at))?,
             PlanStep::GiveUp => (0..self.members.len()).for_each(|at| self.clients.lose(at)),
-            PlanStep::Ask(who, op) => {
-                if let Some(at) = self.find(*who) {
-                    self.tell_of_client(at, *op);
-                    self.ask(at, *op)?;
-                }
-            }
+            PlanStep::Ask(who, op) => self.find(*who).map_or(Ok(()), |at| self.request(at, *op).map(drop))?,
+            PlanStep::Fill(who, count) => self.find(*who).map_or(Ok(()), |at| self.fill(at, *count))?,
             PlanStep::Add => self.add_member()?,
             PlanStep::Remove(who) => self.remove_member(*who)?,
             PlanStep::LoseAnswer => self.clients.lose_answer(),
@@ -193,6 +190,28 @@ impl JudgedCluster<'_> {
         Ok(())
     }
 
+    fn request(&mut self, at: usize, op: Op) -> Result<u64, End> {
+        self.tell_of_client(at, op);
+        self.ask(at, op)
+    }
+
+    /// Many open writes would multiply the messages of a leader that answers each reply with the next entry.
+    fn fill(&mut self, at: usize, count: u64) -> Result<(), End> {
+        let (since, mark) = (self.now, self.account.mark());
+        for _ in 0..count {
+            let id = self.request(at, PUT)?;
+            let until = self.now + timeout(&PlanStep::AwaitAnswers);
+            while self.now < until && self.is_there(at) && self.clients.is_open(id) {
+                self.pass_time(until)?;
+            }
+        }
+        let (it, member) = (name(at), &self.members[at]);
+        let (last, commit) = (member.last(), member.commit);
+        let says = format!("clients sent {it} {count} writes; it then had {last} entries, and had committed {commit}");
+        self.account.sum_up(mark, since, says);
+        Ok(())
+    }
+
     fn restart(&mut self, at: usize) -> Result<(), End> {
         self.crash(at);
         self.account.does(self.now, at, "crashed, and started again at once".into());
@@ -211,7 +230,7 @@ impl JudgedCluster<'_> {
     /// Ends a step that has waited.
     fn finish(&mut self, step: &PlanStep) -> Result<(), End> {
         self.end_removed();
-        if matches!(step, PlanStep::AwaitRivals | PlanStep::RequireLeader) {
+        if matches!(step, PlanStep::AwaitRivals | PlanStep::AwaitResignation(_) | PlanStep::RequireLeader) {
             self.network.campaigns = Campaigns::All;
         }
         if *step != PlanStep::RequireLeader || self.leader().is_some() {
@@ -248,6 +267,7 @@ impl JudgedCluster<'_> {
             PlanStep::AwaitLeader | PlanStep::RequireLeader => self.leader().is_some(),
             PlanStep::AwaitCandidate => self.candidate().is_some() || self.leader().is_some(),
             PlanStep::AwaitRivals => self.has_rivals() || self.leader().is_some(),
+            PlanStep::AwaitResignation(who) => self.find(*who).is_none_or(|at| self.members[at].role != Role::Leader),
             PlanStep::AwaitCommit => {
                 self.checks.committed() > committed || !self.clients.wait_for(|at| self.is_there(at))
             }
@@ -282,8 +302,7 @@ impl JudgedCluster<'_> {
     fn change_members(&mut self, members: impl Iterator<Item = usize>) -> Result<(), End> {
         let Some(leader) = self.leader() else { return Ok(()) };
         let op = Op::Members(members.fold(0, |places, at| places | 1 << at));
-        self.tell_of_client(leader, op);
-        self.ask(leader, op).map(drop)
+        self.request(leader, op).map(drop)
     }
 
     /// Ends nodes that are no longer members, as their owner would do.
@@ -591,7 +610,9 @@ impl JudgedCluster<'_> {
 fn timeout(step: &PlanStep) -> u64 {
     match step {
         PlanStep::Wait(ms) => *ms,
-        PlanStep::AwaitLeader | PlanStep::AwaitCandidate | PlanStep::AwaitRivals => 2_000,
+        PlanStep::AwaitLeader | PlanStep::AwaitCandidate | PlanStep::AwaitRivals | PlanStep::AwaitResignation(_) => {
+            2_000
+        }
         PlanStep::RequireLeader => 3_000,
         PlanStep::AwaitVote | PlanStep::AwaitCommit | PlanStep::AwaitCopies(_) => 1_000,
         PlanStep::AwaitAnswers | PlanStep::AwaitCampaign => 400,

@@ -8,9 +8,9 @@ use super::clients::{KEYS, Op};
 use super::plan::Fate::{Again, Late, Lost};
 use super::plan::MessageKind::{Acknowledgement, Entries, Heartbeat, Refusal, Repair, Snapshot, Vote, VoteRequest};
 use super::plan::PlanStep::{
-    Ask, AskAgain, AwaitAnswers, AwaitCandidate, AwaitCommit, AwaitCopies, AwaitLeader, AwaitRivals, AwaitVote, Catch,
-    Crash, CrashAll, CrashStoring, CutOff, CutOffMinority, Favour, GiveUp, Heal, ReadBack, Replay, RequireLeader,
-    Restart, Silence, Start, Wait,
+    Ask, AskAgain, AwaitAnswers, AwaitCandidate, AwaitCommit, AwaitCopies, AwaitLeader, AwaitResignation, AwaitRivals,
+    AwaitVote, Catch, Crash, CrashAll, CrashStoring, CutOff, CutOffMinority, Favour, GiveUp, Heal, ReadBack, Replay,
+    RequireLeader, Restart, Silence, Start, Wait,
 };
 use super::plan::Sent::{EarlierTerm, ThisTerm};
 use super::plan::Who::{Candidate, Follower, Isolated, Leader, Node, Voter};
@@ -30,13 +30,22 @@ pub(super) enum Pace {
     Steady,
     /// Most leaders are cut off as soon as they are elected, so that all logs differ (figure 8).
     Hasty,
+    /// Leaders have rivals, and are cut off before their first write. So the logs stay equal, and only the votes keep a
+    /// rival from winning.
+    Idle,
 }
 
 /// The steps of one plan, with the faults of this level.
 pub(super) fn steps(level: usize, nodes: usize, pace: Pace, rng: &mut SeededRng) -> Vec<PlanStep> {
     let mut draft = Draft { level, nodes, pace, rng, steps: Vec::new(), has_diverged: false };
-    for leader in 0..LEADERS {
+    // Idle leaders leave nothing behind for later ones, so a few are enough.
+    let leaders = if pace == Pace::Idle { LEADERS / 3 } else { LEADERS };
+    for leader in 0..leaders {
         let (serve_percent, diverge_percent) = match pace {
+            Pace::Idle => {
+                draft.outlast();
+                continue;
+            }
             Pace::Hasty if leader % 2 == 0 => (70, 100),
             Pace::Hasty => (0, 100),
             Pace::Steady if draft.has_diverged => (85, 30),
@@ -124,6 +133,17 @@ impl Draft<'_> {
             self.add_one_of(&[&[], &[Restart(Voter)], &[Restart(Candidate)]]);
         }
         self.add((0..self.nodes).map(|at| Replay(Node(at), VoteRequest, ThisTerm)));
+    }
+
+    /// The winner of a contest is cut off until it resigns. Then the messages of its term arrive again.
+    fn outlast(&mut self) {
+        self.contest();
+        self.add([RequireLeader]);
+        self.add_one_of(&[&[], &[DELIVER, DELIVER]]);
+        self.add([CutOff(Leader), AwaitResignation(Isolated)]);
+        let mut kinds = [VoteRequest, Vote, Acknowledgement];
+        self.rng.shuffle(&mut kinds);
+        self.add(kinds.map(|kind| Replay(Isolated, kind, ThisTerm)));
     }
 
     /// The leader works with a majority, while old messages arrive.

@@ -556,6 +556,9 @@ impl<'a> JudgedCluster<'a> {
                 self.account.elected(self.now, at, term, votes);
                 self.record_event(at, |_| Event::BecameLeader { term: Term(term), votes: count });
             }
+        } else if was == Role::Leader {
+            // A newer term would have made it a follower in `store`.
+            self.account.does(self.now, at, format!("resigned, and stayed in term {term}"));
         }
         if commit > before {
             let sentence = self.members[at].entry(commit).map(|newest| format!("committed {}", entry(commit, newest)));

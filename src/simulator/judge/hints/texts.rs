@@ -96,6 +96,7 @@ const ONE_VOTE: Text = Text {
         (1, "`votedFor` is not checked, or not set when the vote is granted."),
         (1, "`votedFor` is cleared whenever the node becomes a follower. Only a newer term clears it."),
         (4, "The node ignores `votedFor` in `init`."),
+        (5, "A leader that resigns without a majority clears `votedFor`, although its term goes on."),
     ],
 };
 
@@ -225,6 +226,8 @@ const PROGRESS: Text = Text {
         (3, "`nextIndex` does not fall after a refusal, or does not rise after a success."),
         (4, "`matchIndex` is not reset to 0 after each election, or a reply of an older term raises it."),
         (4, "A voter refuses a log that equals its own, or resets its timer when it refuses."),
+        (5, "After a long conflict, the hint in a refusal is not below `prevLogIndex`, and the leader follows it."),
+        (5, "A follower does not reset its timer when it refuses entries, so its elections interrupt a long repair."),
         (8, "The leader sends no InstallSnapshot to a follower that needs compacted entries."),
         (8, "A follower refuses an append that starts within its snapshot, or a snapshot shorter than its log."),
         (8, "With an empty log, `lastLogTerm` is not the term of the snapshot."),

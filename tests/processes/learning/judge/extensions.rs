@@ -2,7 +2,8 @@
 
 use super::variants::Variant;
 
-pub const EXTENSIONS: &[Variant] = &[BATCHES, PROBES, SHARED_ROUNDS, CHECK_QUORUM, LEASES, PRE_VOTE, SNAPSHOT_PAUSE];
+pub const EXTENSIONS: &[Variant] =
+    &[BATCHES, PROBES, SHARED_ROUNDS, CHECK_QUORUM, LEASES, PRE_VOTE, SNAPSHOT_PAUSE, CONFLICT_HINTS];
 
 pub const BATCHES: Variant = Variant {
     what: "small batches",
@@ -27,6 +28,26 @@ pub const PROBES: Variant = Variant {
       known.isFound = true;
       replicateTo(from);
     }",
+        ),
+    ],
+};
+
+/// A follower names the entry before its conflicting term, and the leader relies on that to go back.
+pub const CONFLICT_HINTS: Variant = Variant {
+    what: "hints that skip a term",
+    swaps: &[
+        ("Math.min(prevLogIndex - 1, lastIndex())", "hint(prevLogIndex)"),
+        ("known.next - 2", "known.next - 1"),
+        (
+            "function countCopy(",
+            "function hint(refused) {
+  if (refused > lastIndex()) return lastIndex();
+  for (let index = refused - 1; ; index -= 1) {
+    if (index <= volatile.commitIndex || termAt(index) !== termAt(refused)) return index;
+  }
+}
+
+function countCopy(",
         ),
     ],
 };

@@ -1,6 +1,7 @@
 //! Further ways to break each rule of figure 2 and section 8 of the paper. Many need a rare order of events.
 
 use super::mistakes::Mistake;
+use super::variants::{NO_TIMER_BEFORE_CHECK, TIMER_AFTER_CHECK};
 
 /// In `examples/raft-in-python/raft.py`.
 pub const RARE_MISTAKES: &[Mistake] = &[
@@ -516,6 +517,12 @@ pub const RARE_MISTAKES: &[Mistake] = &[
         what: "a candidate follows a leader whose term is over",
         level: 5,
         swaps: &[(r#"if line["term"] < self.term:"#, r#"if line["term"] < self.term and self.role != "candidate":"#)],
+    },
+    // Its election interrupts each search for the end of a long conflict, and the next leader starts again.
+    Mistake {
+        what: "restarts the election timer only when the consistency check passes",
+        level: 5,
+        swaps: &[NO_TIMER_BEFORE_CHECK, TIMER_AFTER_CHECK],
     },
     Mistake {
         what: "has no election timer after it steps down",

@@ -3,7 +3,9 @@
 //! Each has the cause that its source describes, adapted to the example. `core.md` names the test that catches it in
 //! raftctl's own core.
 
-use super::extensions::{BATCHES, CHECK_QUORUM, LEASES, PRE_VOTE, PROBES, SHARED_ROUNDS, SNAPSHOT_PAUSE};
+use super::extensions::{
+    BATCHES, CHECK_QUORUM, CONFLICT_HINTS, LEASES, PRE_VOTE, PROBES, SHARED_ROUNDS, SNAPSHOT_PAUSE,
+};
 use super::variants::Variant;
 
 pub struct RealBug {
@@ -137,6 +139,40 @@ pub const REAL_BUGS: &[RealBug] = &[
         level: 5,
         extensions: &[CHECK_QUORUM, PRE_VOTE],
         swaps: &[("  if (last) {", "  if (last) {\n    if (term < stored.currentTerm) return;")],
+    },
+    RealBug {
+        what: "a leader that resigns without a majority erases its vote",
+        source: "hazelcast/hazelcast#16643",
+        level: 5,
+        extensions: &[CHECK_QUORUM],
+        swaps: &[(
+            "return follow(stored.currentTerm, null);",
+            "return (stored.votedFor = null), store(), follow(stored.currentTerm, null);",
+        )],
+    },
+    // The same bug in memory only. A no-op entry would prevent the second vote, because no rival's log has it.
+    RealBug {
+        what: "a leader without a no-op entry resigns, and votes again in its term",
+        source: "hazelcast/hazelcast#16643",
+        level: 5,
+        extensions: &[CHECK_QUORUM],
+        swaps: &[
+            ("append(null);", "replicate();"),
+            (
+                "return follow(stored.currentTerm, null);",
+                "return (stored.votedFor = null), follow(stored.currentTerm, null);",
+            ),
+        ],
+    },
+    RealBug {
+        what: "a follower looks back only 50 entries for its hint",
+        source: "databendlabs/databend#3914",
+        level: 5,
+        extensions: &[CONFLICT_HINTS],
+        swaps: &[(
+            "refused - 1; ; index -= 1) {",
+            "refused - 1; ; index -= 1) {\n    if (index < refused - 50) return lastIndex();",
+        )],
     },
     RealBug {
         what: "commits the most frequent `matchIndex`",

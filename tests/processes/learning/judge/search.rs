@@ -191,7 +191,8 @@ fn correct_rafts_with_extensions_pass() {
         let levels = 1..=LEVELS.len() + BONUS.len();
         let chosen: Vec<(String, Plan)> = match requested_seeds() {
             Some(seeds) => levels.flat_map(|level| plans(level, seeds)).collect(),
-            None => levels.filter_map(|level| plans(level, DEFAULT_SEEDS).last()).collect(),
+            // At level 5, an even seed ends with a long conflict, and seed 8 with the cheapest one.
+            None => levels.map(|level| plans(level, 11)).chain([plans(5, 8)]).filter_map(Iterator::last).collect(),
         };
         for (place, plan) in chosen {
             assert_eq!(nodes.finding(&plan), None, "{names:?}: level, seed and run {place}");

@@ -163,6 +163,18 @@ pub const STYLES: &[Variant] = &[
     },
 ];
 
+pub const NO_TIMER_BEFORE_CHECK: (&str, &str) = (
+    r#"self.restart_timer()
+        if before > len(self.log) or self.term_at(before) != line["prevLogTerm"]:"#,
+    r#"if before > len(self.log) or self.term_at(before) != line["prevLogTerm"]:"#,
+);
+
+pub const TIMER_AFTER_CHECK: (&str, &str) = (
+    "for index, entry in enumerate(entries, before + 1):",
+    "self.restart_timer()
+        for index, entry in enumerate(entries, before + 1):",
+);
+
 /// Departures from figure 2 that break no guarantee, each with the reason.
 pub const HARMLESS: &[Variant] = &[
     // Followers refuse what does not fit, and the leader goes back.
@@ -189,20 +201,13 @@ pub const HARMLESS: &[Variant] = &[
                 self.restart_timer()"#,
         )],
     },
-    // A follower that is far behind may cause needless elections, but the others keep working.
+    // The check passes before the timer expires. With a leader that goes back entry by entry, this is a mistake.
     Variant {
-        what: "restarts the election timer only when the consistency check passes",
+        what: "restarts the election timer only when the consistency check passes, and goes back to `matchIndex`",
         swaps: &[
-            (
-                r#"self.restart_timer()
-        if before > len(self.log) or self.term_at(before) != line["prevLogTerm"]:"#,
-                r#"if before > len(self.log) or self.term_at(before) != line["prevLogTerm"]:"#,
-            ),
-            (
-                "for index, entry in enumerate(entries, before + 1):",
-                "self.restart_timer()
-        for index, entry in enumerate(entries, before + 1):",
-            ),
+            NO_TIMER_BEFORE_CHECK,
+            TIMER_AFTER_CHECK,
+            ("max(self.match[peer] + 1, self.next[peer] - 1)", "self.match[peer] + 1"),
         ],
     },
     // The lower index is true as well, and the commit index does not fall.
