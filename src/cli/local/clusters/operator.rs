@@ -14,7 +14,7 @@ use raftctl_cluster::operator::{Membership, Operator};
 use raftctl_cluster::progress::Progress;
 use raftctl_cluster::spec::MemberRole;
 use raftctl_cluster::work_error::WorkError;
-use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::advice::{Advice, raftctl, same_command};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::MemberChange;
 use raftctl_kv::api::problems::Gate;
@@ -249,11 +249,14 @@ fn node_needed(node: &str, report: &ClusterReport) -> Failure {
         voters @ 1..=2 => format!("a cluster of {} needs all of them for a quorum", counted(voters, "voter")),
         voters => format!("only {} of {voters} voters keep up", report.voters_reachable),
     };
-    let fix = match report.problems.first() {
+    let fix: Advice = match report.problems.first() {
         Some(problem) if judgement.voters.len() > 2 || doubts.is_some() => {
-            format!("{}: {}", problem.message, problem.fix)
+            format!("{}: {}", problem.message, problem.fix).into()
         }
-        _ => "without --rolling, all nodes restart together, and writes wait until they are back".to_owned(),
+        _ => {
+            let text = "without --rolling, all nodes restart together, and writes wait until they are back";
+            (text, same_command().omit("--rolling").implied()).into()
+        }
     };
     Failure::new(Code::QuorumAtRisk, format!("{node} was not restarted, because the cluster would lose its quorum"))
         .cause(judgement.because.clone().or(doubts).unwrap_or(cause))
