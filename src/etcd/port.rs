@@ -14,7 +14,6 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
-use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper::{Request, Response, Version};
@@ -25,6 +24,7 @@ use raftctl_observe::EtcdLimit;
 use raftctl_transport::budget::{CONNECTION_BYTES, Rank};
 use raftctl_transport::connection_threads::ConnectionThreads;
 use raftctl_transport::open_files::is_reserved;
+use raftctl_transport::own_waker::{OwnWaker, with_own_waker};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Notify, Semaphore};
@@ -202,8 +202,7 @@ async fn serve_http(
         is_stopping.store(true, Ordering::Relaxed);
         core::future::pending::<()>().await;
     };
-    // This set polls its future only when that was woken, not with each request.
-    let mut reasons_to_end = FuturesUnordered::from_iter([async {
+    let reasons_to_end = with_own_waker(async {
         tokio::select! {
             // The client may connect again, and then gets the reason.
             () = service.access.follow_rights(caller) => {}
@@ -211,26 +210,27 @@ async fn serve_http(
             () = service.account(&caller.login).reclaimed() => {}
             () = stopping => {}
         }
-    }]);
-    // The result does not matter: the client is gone.
-    poll_fn(|cx| {
-        if reasons_to_end.poll_next_unpin(cx).is_ready() {
-            return Poll::Ready(());
-        }
-        if is_stopping.swap(false, Ordering::Relaxed) {
-            connection.as_mut().graceful_shutdown();
-        }
-        poll_connection(connection.as_mut(), &mut calls, &stream, cx)
-    })
-    .await;
+    });
+    let serving = async {
+        let waker = OwnWaker::default();
+        // The result does not matter: the client is gone.
+        poll_fn(|cx| {
+            if is_stopping.swap(false, Ordering::Relaxed) {
+                connection.as_mut().graceful_shutdown();
+                waker.wake();
+            }
+            poll_connection(connection.as_mut(), &waker, &mut calls, &stream, cx)
+        })
+        .await;
+        finish(&stream, &shared.websocket).await;
+    };
+    tokio::select! {
+        biased;
+        () = reasons_to_end => {}
+        () = serving => {}
+    }
     // A client that gets errors may give up long before the next check.
     note_unreadable();
-    tokio::select! {
-        // The set is empty, and so ready, if it has ended the connection already.
-        biased;
-        _ = reasons_to_end.next() => {}
-        () = finish(&stream, &shared.websocket) => {}
-    }
 }
 
 /// Completes when the client must make its next calls elsewhere. HTTP/1.1 has no GOAWAY, and closing its connection could
@@ -250,16 +250,18 @@ async fn until_shutdown(service: &Service, turn: &mut StateHandle, uses_http2: &
 /// it has received begin at once.
 fn poll_connection(
     connection: Pin<&mut impl Future>,
+    waker: &OwnWaker,
     calls: &mut Calls,
     stream: &CorkedStream<impl AsyncWrite + Unpin>,
     cx: &mut Context<'_>,
 ) -> Poll<()> {
+    waker.expect_poll();
     calls.poll(cx);
-    stream.cork();
-    let end = connection.poll(cx).map(drop);
-    if let Poll::Ready(Err(_)) = stream.poll_uncork(cx) {
-        return Poll::Ready(());
-    }
+    let end = waker.poll(cx, |cx| {
+        stream.cork();
+        let end = connection.poll(cx).map(drop);
+        if matches!(stream.poll_uncork(cx), Poll::Ready(Err(_))) { Poll::Ready(()) } else { end }
+    });
     calls.poll(cx);
     end
 }

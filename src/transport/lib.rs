@@ -48,6 +48,7 @@ mod node_verifier;
 mod offload;
 pub mod open_files;
 mod outbox;
+pub mod own_waker;
 mod packet_faults;
 mod peer;
 mod peer_start;

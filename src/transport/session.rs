@@ -11,7 +11,6 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
 use bytes::{Bytes, BytesMut};
-use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use raftctl_kv::api::{Answer, ClientId, Refused, RequestBody, Response};
 use raftctl_kv::codec::client::{
     Arrived, RequestReader, WireAnswer, WireAsk, WireRequest, WireResponse, encode_response,
@@ -32,6 +31,7 @@ use crate::endpoint::client_window;
 use crate::identity::{CertificateFacts, Subject};
 use crate::offload::run_movable;
 use crate::outbox::{Outbox, WriteEnd};
+use crate::own_waker::with_own_waker;
 use crate::session_memory::{LONG_REQUEST_BYTES, NoAnswerMemory, SMALL_ANSWER_BYTES, SessionMemory};
 use crate::shared::Shared;
 use crate::stream::{StreamReader, StreamWriter};
@@ -411,12 +411,10 @@ pub(crate) async fn serve(shared: &Arc<Shared>, client: Client, courier: Option<
 
 /// Reads requests and writes answers until the connection ends.
 async fn exchange(shared: Arc<Shared>, id: ClientId, slot: Arc<ClientSlot>, reader: StreamReader, send: StreamWriter) {
-    // This set polls its future only when that was woken, not with each request.
-    let mut sending = FuturesUnordered::from_iter([send_until_closed(&shared, &slot, send)]);
     tokio::select! {
         biased;
         () = read_requests(&shared, id, &slot, reader) => {}
-        _ = sending.next() => {}
+        () = with_own_waker(send_until_closed(&shared, &slot, send)) => {}
     }
 }
 
