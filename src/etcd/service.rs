@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use prost::Message;
-use raftctl_client::{encode as encode_update, encode_request};
+use raftctl_client::encode as encode_update;
 use raftctl_etcd_protocol::messages::{
     CompactionRequest, Empty, HeaderOnly, HealthCheckResponse, LeaseRevokeRequest, MemberListRequest,
     MemberListResponse, PutRequest, PutResponse, RangeRequest, RangeResponse, ResponseHeader, ServingStatus,
@@ -22,7 +22,7 @@ use raftctl_etcd_protocol::{
 };
 use raftctl_kv::api::{Consistency, NodeStatus, Right};
 use raftctl_kv::codec::client::policy::Scope;
-use raftctl_kv::codec::entry::{append_user, refused_user, unpack_response_as_of};
+use raftctl_kv::codec::entry::{append_user, encode_store_request, refused_user, unpack_response_as_of};
 use raftctl_kv::state_machine::requests::ENTRY_VERSION_OF_LONG_TXNS;
 use raftctl_kv::state_machine::{
     self as store, ENTRY_VERSION_OF_AUTHORS, ENTRY_VERSION_OF_REQUESTS, LeaseId, Need, StepResponse, StoreRequest,
@@ -527,7 +527,7 @@ impl Service {
             let check = Box::pin(timeout_at(call.deadline, self.check_capable(ENTRY_VERSION_OF_REQUESTS)));
             check.await.unwrap_or(Err(Failure::TIMED_OUT))?;
         }
-        let Written { revision, term, outcome } = self.commit(call, || encode_request(request)).await?;
+        let Written { revision, term, outcome } = self.commit(call, |out| encode_store_request(request, out)).await?;
         let (response, etcd_revision) = unpack_response_as_of(outcome).map_err(|_| Failure::TIMED_OUT)?;
         let response = response.map_err(|error| Failure::of_store(&error))?;
         Ok((revision, self.header(etcd_revision.unwrap_or(revision.0), term), response))
@@ -542,16 +542,17 @@ impl Service {
             Update::Transaction(transaction) => self.reserve_for_write(call, Write::Plain(transaction)).await?,
             Update::Command(_) => None,
         };
-        self.commit(Call { answer_memory: memory.as_ref(), ..call }, || encode_update(update)).await
+        self.commit(Call { answer_memory: memory.as_ref(), ..call }, |out| *out = encode_update(update).into()).await
     }
 
     /// Writes a command if the prefixes of its caller allow it. It names its author, and its user if users are needed.
-    async fn commit(&self, call: Call<'_>, encode: impl Fn() -> Bytes) -> Result<Written, Failure> {
+    async fn commit(&self, call: Call<'_>, encode: impl Fn(&mut BytesMut)) -> Result<Written, Failure> {
         if !call.has_current_rights {
             self.await_rights(call.login, call.deadline).await?;
         }
         for _ in 0..NAMING_TRIES_MAX {
-            let mut command = BytesMut::from(encode());
+            let mut command = BytesMut::new();
+            encode(&mut command);
             let verdict = call.login.permit(|| Scope::Command(&command).needs(), None)?;
             if let Some(principal) = call.login.principal() {
                 principal.load.count_writes(1, command.len());

@@ -191,24 +191,26 @@ async fn drive(mut client: Client, mut writes: mpsc::Receiver<QueuedRequest>) {
     while is_open || client.open() > 0 {
         let can_take = is_open && client.open() + WRITES_MAX <= OPEN_MAX;
         tokio::select! {
-                    count = writes.recv_many(&mut arrived, WRITES_MAX), if can_take => {
-                        is_open = count > 0;
-                        client.submit(arrived.drain(..).map(|QueuedRequest { ask, aim, deadline, done }| Call {
-                            token: waiting.push(done),
-                            ask,
-                            aim,
-                            deadline,
-                        }));
+            count = writes.recv_many(&mut arrived, WRITES_MAX), if can_take => {
+                is_open = count > 0;
+                client.submit(arrived.drain(..).map(|QueuedRequest { ask, aim, deadline, done }| Call {
+                    token: waiting.push(done),
+                    ask,
+                    aim,
+                    deadline,
+                }));
+            }
+            () = client.completions(&mut done) => {
+                for completion in done.drain(..) {
+                    let Caller { reply, held: (pass, _memory) } = waiting.take(completion.token);
+                    if completion.result.is_ok() {
+                        pass.finish(0);
                     }
-                    () = client.completions(&mut done) => {
-                        for completion in done.drain(..) {
-        let Caller { reply, held: (pass, _memory) } = waiting.take(completion.token);
-        if completion.result.is_ok() { pass.finish(0); }
-                            // The caller may have gone already.
-                            let _ = reply.send(completion.result);
-                        }
-                    }
+                    // The caller may have gone already.
+                    let _ = reply.send(completion.result);
                 }
+            }
+        }
     }
     client.close().await;
 }

@@ -278,12 +278,20 @@ impl StoreRequest {
 impl TxnPart<'_> {
     /// The keys that this part reads or writes.
     pub fn keys(&self) -> KeyRange {
+        let [key, range_end] = self.key_and_range_end().map(<[u8]>::to_vec);
+        KeyRange { key, range_end }
+    }
+
+    /// As `keys`, without copies.
+    #[doc(hidden)]
+    pub fn key_and_range_end(&self) -> [&[u8]; 2] {
         match self {
-            TxnPart::Compare(compare) => compare.keys.clone(),
-            TxnPart::Step(TxnStep::Range(query)) => query.keys.clone(),
-            TxnPart::Step(TxnStep::Put(put)) => KeyRange::one(put.key.clone()),
-            TxnPart::Step(TxnStep::DeleteRange(deletion)) => deletion.keys.clone(),
-            TxnPart::Step(TxnStep::Txn(_)) => KeyRange::default(),
+            TxnPart::Compare(Compare { keys, .. })
+            | TxnPart::Step(TxnStep::Range(RangeQuery { keys, .. }) | TxnStep::DeleteRange(DeleteRange { keys, .. })) => {
+                [&keys.key, &keys.range_end]
+            }
+            TxnPart::Step(TxnStep::Put(put)) => [&put.key, &[]],
+            TxnPart::Step(TxnStep::Txn(_)) => [&[], &[]],
         }
     }
 
@@ -322,8 +330,8 @@ impl Txn {
 
     /// All comparisons and steps, at every depth.
     pub fn parts(&self) -> Vec<TxnPart<'_>> {
-        let (mut parts, mut open) = (Vec::new(), vec![self]);
-        while let Some(txn) = open.pop() {
+        let (mut parts, mut first, mut open) = (Vec::new(), Some(self), Vec::new());
+        while let Some(txn) = first.take().or_else(|| open.pop()) {
             parts.extend(txn.compares.iter().map(TxnPart::Compare));
             for step in txn.then.iter().chain(&txn.otherwise) {
                 match step {

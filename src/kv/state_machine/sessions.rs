@@ -181,9 +181,13 @@ impl Session {
         self.answers.iter()
     }
 
+    /// Nearly every write is the session's newest, and needs no search.
+    fn is_newest(&self, serial: u64) -> bool {
+        self.answers.back().is_none_or(|last| last.serial < serial)
+    }
+
     fn answer(&self, serial: u64) -> Option<&Answer> {
-        // Nearly every write is the session's newest.
-        if self.answers.back().is_none_or(|last| last.serial < serial) {
+        if self.is_newest(serial) {
             return None;
         }
         let at = self.answers.binary_search_by_key(&serial, |answer| answer.serial).ok()?;
@@ -363,8 +367,11 @@ impl Sessions {
         let answer = Answer { serial: tag.serial, written };
         self.sum = self.sum.wrapping_add(answer_hash(id, &answer));
         session.bytes += answer_bytes(&answer.written);
-        let at = session.answers.partition_point(|kept| kept.serial < answer.serial);
-        session.answers.insert(at, answer);
+        if session.is_newest(answer.serial) {
+            session.answers.push_back(answer);
+        } else {
+            session.answers.insert(session.answers.partition_point(|kept| kept.serial < tag.serial), answer);
+        }
         session.kept_from = session.kept_from.max(tag.awaited_from);
         while let Some(lowest) = session.answers.front() {
             let is_too_large =
@@ -477,13 +484,21 @@ fn outcome_words(outcome: &Outcome) -> [u64; 4] {
         Outcome::Leased { found } => [9, u64::from(*found), 0, 0],
         Outcome::Transaction(transaction) => {
             let TransactionOutcome { branch, results } = &**transaction;
-            let steps: Vec<u8> = results.iter().flat_map(step_words).flat_map(u64::to_le_bytes).collect();
-            [10, branch_word(*branch), results.len() as u64, rapidhash_v3(&steps)]
+            [10, branch_word(*branch), results.len() as u64, steps_hash(results)]
         }
         Outcome::TransactionRejected(TransactionRejection { branch, step, because }) => {
             let [code, first, second, _] = rejection_words(*because);
             [11 + 16 * code + (branch_word(*branch) << 16), u64::from(*step), first, second]
         }
+    }
+}
+
+fn steps_hash(steps: &[StepOutcome]) -> u64 {
+    let bytes = |step| step_words(step).map(u64::to_le_bytes);
+    match steps {
+        // The answer to each request has one step, which needs no allocation.
+        [step] => rapidhash_v3(bytes(step).as_flattened()),
+        _ => rapidhash_v3(steps.iter().map(bytes).collect::<Vec<_>>().as_flattened().as_flattened()),
     }
 }
 

@@ -155,8 +155,7 @@ fn check_request(request: &StoreRequest, value_bytes_max: u64) -> Result<(), Ref
         return check_call(call, value_bytes_max);
     }
     for part in request.parts() {
-        let keys = part.keys();
-        if let Some(key) = [&keys.key, &keys.range_end].into_iter().find(|key| key.len() > KEY_SIZE_MAX) {
+        if let Some(key) = part.key_and_range_end().into_iter().find(|key| key.len() > KEY_SIZE_MAX) {
             return Err(key_too_large(key));
         }
         let size_bytes = part.value().map_or(0, |value| value.len() as u64);

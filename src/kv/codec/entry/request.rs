@@ -59,6 +59,7 @@ fn encode_put(Put { key, value, lease, wants_previous }: &Put, out: &mut BytesMu
 /// The put in a request that `encode_put` has written, if it has a key and a value. None for anything else, which may
 /// still be valid.
 fn usual_put(mut rest: &[u8]) -> Option<Put> {
+    #[inline]
     fn take_field<'a>(field: u8, rest: &mut &'a [u8]) -> Option<&'a [u8]> {
         *rest = rest.strip_prefix(&[field])?;
         take_bytes(rest).ok()

@@ -7,8 +7,9 @@
 
 use bytes::Bytes;
 use prost::Message;
+use prost::encoding::uint64;
 
-use super::{EntryError, malformed};
+use super::{EntryError, VARINT_BYTES_MAX, malformed};
 use crate::codec::convert::{Convert, convert};
 use crate::codec::messages::{message, one_of};
 use crate::state_machine::requests::TXN_DEPTH_MAX;
@@ -27,7 +28,7 @@ pub fn pack_response(result: StoreResult) -> Outcome {
 pub fn pack_response_as_of(result: StoreResult, newest_change: Option<u64>) -> Outcome {
     let branch = if result.is_ok() { Branch::Then } else { Branch::Otherwise };
     let newest_change = newest_change.filter(|_| result.is_ok()).unwrap_or_default();
-    let value = ResponseMessage { newest_change, what: Some(result.to_message()) }.encode_to_vec();
+    let value = encode_response(result, newest_change);
     let read = StepOutcome::Read(Some(Current { value, revision: 0, version: 0 }));
     Outcome::Transaction(Box::new(TransactionOutcome { branch, results: vec![read] }))
 }
@@ -48,13 +49,41 @@ pub fn unpack_response_as_of(outcome: Outcome) -> Result<(StoreResult, Option<u6
     let Outcome::Transaction(transaction) = outcome else { return Err(EntryError::UnknownCommand) };
     match transaction.results.into_iter().next() {
         Some(StepOutcome::Read(Some(Current { value, .. }))) => {
-            let ResponseMessage { newest_change, what } =
-                ResponseMessage::decode(Bytes::from(value)).map_err(malformed)?;
-            let result = StoreResult::from_message(what.ok_or(EntryError::UnknownCommand)?)?;
+            let (result, newest_change) = decode_response(value)?;
             Ok((result, (newest_change > 0).then_some(newest_change)))
         }
         _ => Err(EntryError::UnknownCommand),
     }
+}
+
+/// The `ResponseMessage` of a single put without the previous value, up to `newest_change`. Most responses are this one,
+/// and `prost` would need a buffer for each nested message.
+const PUT_RESPONSE: [u8; 8] = [0x0a, 6, 0x08, 1, 0x12, 2, 0x12, 0];
+const NEWEST_CHANGE_TAG: u32 = 7;
+
+fn encode_response(result: StoreResult, newest_change: u64) -> Vec<u8> {
+    if let Ok(StoreResponse::Txn(TxnResponse { succeeded: true, steps, .. })) = &result
+        && let [StepResponse::Put { previous: None }] = steps[..]
+    {
+        let mut bytes = Vec::with_capacity(PUT_RESPONSE.len() + 1 + VARINT_BYTES_MAX);
+        bytes.extend(PUT_RESPONSE);
+        if newest_change > 0 {
+            uint64::encode(NEWEST_CHANGE_TAG, &newest_change, &mut bytes);
+        }
+        return bytes;
+    }
+    ResponseMessage { newest_change, what: Some(result.to_message()) }.encode_to_vec()
+}
+
+fn decode_response(bytes: Vec<u8>) -> Result<(StoreResult, u64), EntryError> {
+    if let Some(Ok(ResponseMessage { newest_change, what: None })) =
+        bytes.strip_prefix(&PUT_RESPONSE).map(ResponseMessage::decode)
+    {
+        let put = TxnResponse::new(true, vec![StepResponse::Put { previous: None }]);
+        return Ok((Ok(StoreResponse::Txn(put)), newest_change));
+    }
+    let ResponseMessage { newest_change, what } = ResponseMessage::decode(Bytes::from(bytes)).map_err(malformed)?;
+    Ok((StoreResult::from_message(what.ok_or(EntryError::UnknownCommand)?)?, newest_change))
 }
 
 /// The error of a write that was refused because of its user; none for any other outcome. The write need not be a
@@ -75,7 +104,7 @@ pub fn refused_user(outcome: &Outcome) -> Option<UsersError> {
 
 /// Encodes a response. `result_from_bytes` decodes it.
 pub(in crate::codec) fn result_to_bytes(result: StoreResult) -> Vec<u8> {
-    ResponseMessage { newest_change: 0, what: Some(result.to_message()) }.encode_to_vec()
+    encode_response(result, 0)
 }
 
 pub(in crate::codec) fn result_from_bytes(bytes: Bytes) -> Result<StoreResult, EntryError> {
@@ -289,6 +318,8 @@ mod tests {
         ];
         vec![
             Ok(StoreResponse::Txn(TxnResponse::new(true, steps))),
+            Ok(StoreResponse::Txn(TxnResponse::new(true, vec![StepResponse::Put { previous: None }]))),
+            Ok(StoreResponse::Txn(TxnResponse::new(false, vec![StepResponse::Put { previous: None }]))),
             Ok(StoreResponse::LeaseGranted { id: LeaseId(-3), ttl_ms: 5 }),
             Ok(StoreResponse::LeasesRenewed { ttls_ms: vec![5, 0, u64::MAX] }),
             Ok(StoreResponse::LeaseRevoked),
@@ -324,6 +355,16 @@ mod tests {
         let refused = |result| refused_user(&pack_response(result));
         assert_eq!(refused(Err(StoreError::Users(UsersError::Denied))), Some(UsersError::Denied));
         assert_eq!([refused(Err(StoreError::KeyNotFound)), refused(Ok(StoreResponse::Compacted))], [None, None]);
+    }
+
+    #[test]
+    fn every_response_has_the_bytes_that_prost_writes() {
+        for result in every_result() {
+            for newest_change in [0, 1, 300, u64::MAX] {
+                let message = ResponseMessage { newest_change, what: Some(result.clone().to_message()) };
+                assert_eq!(encode_response(result.clone(), newest_change), message.encode_to_vec());
+            }
+        }
     }
 
     #[test]
