@@ -18,6 +18,7 @@
 #![forbid(unsafe_code)]
 
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -244,6 +245,12 @@ impl Client {
 
     /// Accepts calls without waiting. The caller limits how many it keeps open (`REQUESTS_OPEN_MAX` at most).
     pub fn submit(&mut self, calls: impl IntoIterator<Item = Call>) {
+        self.submit_all(&mut calls.into_iter());
+    }
+
+    // Generic and async functions are compiled again in each crate that calls them, at that crate's optimisation level.
+    // So the router is used only in plain functions, such as this one and `take_completions`.
+    fn submit_all(&mut self, calls: &mut dyn Iterator<Item = Call>) {
         let now = self.now();
         // A write that was sent to a lost connection would be unknown.
         self.take_events(now);
@@ -262,30 +269,36 @@ impl Client {
     /// Waits until there is at least one completion, and appends all that there are. Waits forever when no call is
     /// open. Cancel safe.
     pub async fn completions(&mut self, into: &mut Vec<Completion>) {
-        loop {
-            let now = self.now();
-            self.take_events(now);
-            self.router.on_time(now);
-            self.router.dispatch(now);
-            if self.router.take_done(into) {
-                return;
-            }
-            let due: Option<tokio::time::Instant> =
-                self.router.next_time(now).map(|time| (self.started + time.since(Time::default())).into());
-            if let Some(due) = due.filter(|due| *due < self.timer.deadline() || self.timer.is_elapsed()) {
-                self.timer.as_mut().reset(due);
-            }
+        while let ControlFlow::Continue(has_timer) = self.take_completions(into) {
             tokio::select! {
                 biased;
-                event = self.events.recv() => {
-                    let event = event.expect("the router keeps a sender");
-                    self.router.take_event(event, self.now());
-                }
+                event = self.events.recv() => self.take_event(event.expect("the router keeps a sender")),
                 // After a pause of this process, answers are already in the sockets. They must be read first, or the
                 // router would suspect the leader.
-                () = &mut self.timer, if due.is_some() => tokio::task::yield_now().await,
+                () = &mut self.timer, if has_timer => tokio::task::yield_now().await,
             }
         }
+    }
+
+    /// If there is no completion yet, sets the timer, and returns whether the router needs it.
+    fn take_completions(&mut self, into: &mut Vec<Completion>) -> ControlFlow<(), bool> {
+        let now = self.now();
+        self.take_events(now);
+        self.router.on_time(now);
+        self.router.dispatch(now);
+        if self.router.take_done(into) {
+            return ControlFlow::Break(());
+        }
+        let due: Option<tokio::time::Instant> =
+            self.router.next_time(now).map(|time| (self.started + time.since(Time::default())).into());
+        if let Some(due) = due.filter(|due| *due < self.timer.deadline() || self.timer.is_elapsed()) {
+            self.timer.as_mut().reset(due);
+        }
+        ControlFlow::Continue(due.is_some())
+    }
+
+    fn take_event(&mut self, event: raftctl_router::Event) {
+        self.router.take_event(event, self.now());
     }
 
     fn take_events(&mut self, now: Time) {
@@ -304,12 +317,16 @@ impl Client {
 
     /// As `call`, also for requests that `RequestBody` cannot express.
     async fn call_wire(&mut self, ask: WireAsk, aim: Aim, timeout: Duration) -> Result<Reply, ClientError> {
-        assert_eq!(self.open(), 0, "a single call is made while nothing else is open");
-        let now = self.now();
-        self.router.submit(0, ask, aim, now + timeout, now);
+        self.submit_only(ask, aim, timeout);
         let mut done = Vec::with_capacity(1);
         self.completions(&mut done).await;
         done.pop().expect("one call has one completion").result
+    }
+
+    fn submit_only(&mut self, ask: WireAsk, aim: Aim, timeout: Duration) {
+        assert_eq!(self.open(), 0, "a single call is made while nothing else is open");
+        let now = self.now();
+        self.router.submit(0, ask, aim, now + timeout, now);
     }
 
     /// Stores the address at which a member is found now.
