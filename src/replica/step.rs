@@ -618,6 +618,10 @@ impl Replica {
         (rest, count)
     }
 
+    pub(crate) fn refuses_entries(&self, now: Time) -> bool {
+        self.members.refuses_entries(now, self.machine(), self.core())
+    }
+
     pub(crate) fn is_waiting_for_long_job(&self) -> bool {
         self.state.awaits_large_entry() || self.clients.are_watches_behind(self.state.machine())
     }

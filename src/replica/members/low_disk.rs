@@ -135,6 +135,12 @@ impl Members {
         is_due
     }
 
+    /// Whether a follower lacks the disk space or the memory for new commands.
+    pub(crate) fn refuses_entries(&self, now: Time, machine: &StateMachine, core: &Core) -> bool {
+        let lacks_room = |since| now.since(since) >= GRACE || self.low_disk.is_out;
+        self.low_disk.low_since.is_some_and(lacks_room) || self.is_out_of_memory(machine, core)
+    }
+
     /// Removes the first new command that needs room, and all entries after it, from an append, and returns the records
     /// that are left. The rest is a valid append: the follower acknowledges it, and the leader sends the removed
     /// entries again. A leader's first entry and changes of members always stay. They are few and small, and without
@@ -147,8 +153,7 @@ impl Members {
         machine: &StateMachine,
         core: &Core,
     ) -> Vec<Bytes> {
-        let lacks_room = |since| now.since(since) >= GRACE || self.low_disk.is_out;
-        if !self.low_disk.low_since.is_some_and(lacks_room) && !self.is_out_of_memory(machine, core) {
+        if !self.refuses_entries(now, machine, core) {
             return records;
         }
         let has = |id: LogId| core.term_at(id.index) == Some(id.term);

@@ -18,6 +18,7 @@ use crate::Replica;
 const TOLERANCE_MIN: Duration = Duration::from_secs(1);
 
 /// A node that waits for entries gets this many times as long, because one append can take seconds on a slow link.
+/// A node that refuses entries does not.
 const PROGRESS_FACTOR: u32 = 3;
 
 /// Further time for the disk of the only member, whose clients have nowhere to go.
@@ -111,6 +112,7 @@ pub struct Observations {
     disk_busy_since: Option<Time>,
     old_rights_since: Option<Time>,
     stuck_since: Option<Time>,
+    refusing_since: Option<Time>,
     old_state_since: Option<Time>,
 }
 
@@ -149,6 +151,7 @@ impl Observations {
             (Obstacle::NoLeader, Some(self.contact_at), self.tolerance),
             (Obstacle::OldRights, self.old_rights_since, self.tolerance),
             (Obstacle::NoProgress, self.stuck_since, self.tolerance * PROGRESS_FACTOR),
+            (Obstacle::NoProgress, self.refusing_since, self.tolerance),
         ];
         all.into_iter().filter_map(|(obstacle, since, tolerance)| Some((obstacle, since? + tolerance)))
     }
@@ -189,6 +192,7 @@ impl Monitor {
         let has_advanced = core::mem::replace(&mut self.applied, replica.machine().applied()) != self.applied;
         // All nodes need long for a large entry, so no other node would serve better.
         let lag = freshness.lagging_since().filter(|_| !replica.is_waiting_for_long_job()).map(|at| now.since(at));
+        let is_stuck = lag.is_some() && !has_advanced;
         let disk_grace = if core.config().members.len() == 1 { ONLY_DISK_GRACE } else { Duration::ZERO };
         let forwards_until = freshness.forwards_until(replica);
         let lacks_rights = freshness.lacks_rights() && forwards_until == before.forwards_until;
@@ -200,7 +204,8 @@ impl Monitor {
             damaged_since: since(refuses_reads, before.damaged_since),
             disk_busy_since: core.disk_busy_since().map(|since| since + disk_grace),
             old_rights_since: since(lacks_rights, before.old_rights_since),
-            stuck_since: since(lag.is_some() && !has_advanced, before.stuck_since),
+            stuck_since: since(is_stuck, before.stuck_since),
+            refusing_since: since(is_stuck && replica.refuses_entries(now), before.refusing_since),
             old_state_since: since(lag > Some(LAG_MAX), before.old_state_since),
         })
     }

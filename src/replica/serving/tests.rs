@@ -299,6 +299,17 @@ fn a_sick_node_sends_its_clients_away_before_it_fails_its_readiness_and_the_othe
     }
 }
 
+/// A client with a password logs in again for each stream, and that read would wait for longer than its lease.
+#[test]
+fn a_follower_that_refuses_entries_sends_its_clients_away_sooner_than_one_that_waits_for_them() {
+    let (mut model, _, waiting) = Model::of(5);
+    let full = waiting % 5 + 1;
+    model.process(waiting).gets_no_entries = true;
+    model.world.step(full, Input::DiskLow(true));
+    model.run(2_500);
+    assert_eq!([full, waiting].map(|id| model.condition(id).obstacle), [Some(Obstacle::NoProgress), None]);
+}
+
 #[test]
 fn a_leader_whose_disk_freezes_holds_no_request() {
     let (mut model, leader, _) = Model::of(3);
