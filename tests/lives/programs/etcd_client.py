@@ -58,7 +58,8 @@ def main() -> None:
     files = [Path(sys.argv[1], name).read_bytes() for name in ["ca.pem", "key.pem", "cert.pem"]]
     credentials = grpc.ssl_channel_credentials(*files)
     for endpoint in itertools.cycle(sys.argv[2:]):
-        with grpc.secure_channel(endpoint, credentials) as channel:
+        # A shared connection would keep its last error, because gRPC connects again only while a call waits.
+        with grpc.secure_channel(endpoint, credentials, [("grpc.use_local_subchannel_pool", 1)]) as channel:
             for line in sys.stdin:
                 request = json.loads(line)
                 if request["op"] == "watch":
