@@ -18,15 +18,20 @@ pub struct Place {
 /// Size of the lines that are gathered for one write.
 const WAITING_BYTES_MAX: usize = 64 << 10;
 
+/// Maximum size of the lines that wait for room on the disk. A node with a full disk soon accepts no more calls.
+const UNWRITTEN_BYTES_MAX: usize = 16 << 20;
+
 /// Keeps the calls in files without names, which vanish when the node's process ends. A new file begins when the
 /// program gets the request to save its state.
+#[derive(Default)]
 pub struct CallFiles {
     dir: PathBuf,
     files: Vec<File>,
     /// Lines that are not written to the last file yet.
     waiting: Vec<u8>,
-    /// The first call that is kept.
+    /// The first call that is kept, and the first one of the newest file.
     first: Option<Index>,
+    first_of_newest: Option<Index>,
     /// Why a call is missing in the newest file, and why one is missing in the files before it.
     problem: Option<String>,
     older_problem: Option<String>,
@@ -34,32 +39,31 @@ pub struct CallFiles {
 
 impl CallFiles {
     pub fn new(dir: PathBuf) -> CallFiles {
-        CallFiles { dir, files: Vec::new(), waiting: Vec::new(), first: None, problem: None, older_problem: None }
+        CallFiles { dir, ..CallFiles::default() }
     }
 
     /// Drops all calls.
     pub fn clear(&mut self) {
-        (self.first, self.problem, self.older_problem) = (None, None, None);
-        self.files.clear();
-        self.waiting.clear();
-        self.begin_file();
+        *self = CallFiles::new(self.dir.clone());
     }
 
     /// Begins a new file for the calls after the state that the program is saving.
-    pub fn begin_file(&mut self) {
-        self.write();
+    pub fn begin_file(&mut self) -> Result<(), String> {
+        self.write().map_err(|error| self.describe(&error))?;
         // If that fails because the disk is full, there is one file more for now.
         let _ = self.join_newest();
+        self.add_file().map_err(|error| self.describe(&error))?;
+        let problem = self.problem.take();
+        (self.older_problem, self.first_of_newest) = (self.older_problem.take().or(problem), None);
+        Ok(())
+    }
+
+    fn add_file(&mut self) -> io::Result<()> {
         let path = self.dir.join("calls");
-        let made = File::options().read(true).append(true).create(true).open(&path);
-        match made.and_then(|file| fs::remove_file(path).map(|()| file)) {
-            Ok(file) => {
-                self.files.push(file);
-                let problem = self.problem.take();
-                self.older_problem = self.older_problem.take().or(problem);
-            }
-            Err(error) => self.note(&error),
-        }
+        let file = File::options().read(true).append(true).create(true).open(&path)?;
+        fs::remove_file(path)?;
+        self.files.push(file);
+        Ok(())
     }
 
     /// Appends the newest file to the one before it, because the last save has failed. Some programs can never save,
@@ -80,33 +84,43 @@ impl CallFiles {
     /// Drops the calls in all files but the newest one, because the saved state of the program covers them.
     pub fn drop_older(&mut self) {
         self.files.drain(..self.files.len().saturating_sub(1));
-        self.older_problem = None;
-        let first = self.read(Place::default(), |call, _| AfterLine::StopBefore(call));
-        self.first = first.ok().and_then(|(_, call)| call);
+        (self.older_problem, self.first) = (None, self.first_of_newest);
     }
 
     pub fn add(&mut self, call: Index, line: &[u8]) {
         self.first.get_or_insert(call);
+        self.first_of_newest.get_or_insert(call);
         if self.problem.is_some() {
             return;
         }
         self.waiting.extend_from_slice(line);
-        if self.waiting.len() >= WAITING_BYTES_MAX {
-            self.write();
+        if self.waiting.len() >= WAITING_BYTES_MAX
+            && let Err(error) = self.write()
+            && self.waiting.len() > UNWRITTEN_BYTES_MAX
+        {
+            (self.problem, self.waiting) = (Some(self.describe(&error)), Vec::new());
         }
     }
 
-    fn write(&mut self) {
-        let written = self.files.last_mut().map_or(Ok(()), |file| file.write_all(&self.waiting));
-        self.waiting.clear();
-        if let Err(error) = written {
-            self.note(&error);
+    /// After an error, the unwritten bytes wait for the next attempt.
+    fn write(&mut self) -> io::Result<()> {
+        while !self.waiting.is_empty() {
+            match self.files.last_mut().map(|file| file.write(&self.waiting)).transpose()? {
+                None => self.add_file()?,
+                Some(0) => return Err(io::ErrorKind::WriteZero.into()),
+                Some(written) => drop(self.waiting.drain(..written)),
+            }
         }
+        Ok(())
     }
 
-    fn note(&mut self, error: &io::Error) {
-        let what = || format!("cannot write calls to {}: {error}", self.dir.display());
-        self.problem.get_or_insert_with(what);
+    fn describe(&self, error: &io::Error) -> String {
+        format!("cannot write calls to {}: {error}", self.dir.display())
+    }
+
+    /// After an error: whether no call is lost, and a later attempt may succeed.
+    pub fn awaits_room(&self) -> bool {
+        !self.waiting.is_empty() && self.problem().is_none()
     }
 
     /// Why some calls are missing here.
@@ -125,7 +139,7 @@ impl CallFiles {
         mut place: Place,
         mut take: impl FnMut(Index, &[u8]) -> AfterLine<T>,
     ) -> io::Result<(Place, Option<T>)> {
-        self.write();
+        self.write()?;
         if let Some(problem) = self.problem() {
             return Err(io::Error::other(problem.to_owned()));
         }
@@ -157,7 +171,7 @@ impl CallFiles {
 
     /// The place of the next line to be added.
     pub fn end(&mut self) -> io::Result<Place> {
-        self.write();
+        self.write()?;
         let last = self.files.len().saturating_sub(1);
         let offset = self.files.last().map_or(Ok(0), |file| file.metadata().map(|metadata| metadata.len()))?;
         Ok(Place { file: last, offset })
@@ -185,7 +199,7 @@ mod tests {
         let line = |call: u64| format!("{{\"id\":{call},\"call\":1}}\n");
         for call in 1..=6 {
             if call == 4 {
-                files.begin_file();
+                files.begin_file().expect("there is room");
             }
             files.add(Index(call), line(call).as_bytes());
         }
@@ -217,7 +231,7 @@ mod tests {
         files.clear();
         for call in 1..=6 {
             files.add(Index(call), format!("{{\"id\":{call},\"call\":1}}\n").as_bytes());
-            files.begin_file();
+            files.begin_file().expect("there is room");
             assert!(files.files.len() <= 2, "{} files are open", files.files.len());
         }
         let mut kept = Vec::new();
@@ -231,8 +245,9 @@ mod tests {
         files.drop_older();
         assert_eq!((files.first(), files.problem()), (Some(Index(7)), None));
     }
+
     #[test]
-    fn a_call_that_could_not_be_written_is_missed_only_until_the_program_has_saved_its_state() {
+    fn a_call_that_could_not_be_written_or_kept_is_missed_only_until_the_program_has_saved_its_state() {
         let dir = tempfile::tempdir().expect("there is room");
         let mut files = CallFiles::new(dir.path().to_path_buf());
         files.clear();
@@ -241,8 +256,10 @@ mod tests {
             files.read(Place::default(), |call, _| AfterLine::StopBefore(call)).map(|(_, first)| first)
         };
         files.files = vec![File::options().append(true).open("/dev/full").expect("it is there")];
-        assert!(add(&mut files, 1).is_err() && files.problem().is_some());
-        files.begin_file();
+        assert!(add(&mut files, 1).is_err() && files.awaits_room() && files.begin_file().is_err());
+        files.add(Index(1), &vec![b' '; UNWRITTEN_BYTES_MAX]);
+        assert!(files.problem().is_some() && !files.awaits_room());
+        files.begin_file().expect("there is room");
         assert!(add(&mut files, 2).is_err(), "the program has not saved its state yet");
         files.drop_older();
         assert_eq!((add(&mut files, 3).ok(), files.first()), (Some(Some(Index(2))), Some(Index(2))));

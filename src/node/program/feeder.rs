@@ -13,6 +13,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use raftctl_diagnostic::Code;
 use raftctl_kv::state_machine::{ProgramAnswer, ProgramState};
 use raftctl_observe::{Level, Log};
@@ -65,6 +66,8 @@ pub struct Feeder {
     calls: CallFiles,
     /// Whether there is a saved state to load.
     has_saved: bool,
+    /// That state, until its file is complete.
+    unwritten_state: Option<Vec<Bytes>>,
     /// Calls up to this one are in the saved state, although `calls` may still have some of them.
     saved_to: Index,
     /// Id of the newest request to save the state; none if it was answered, or if the process that got it has ended.
@@ -145,6 +148,7 @@ impl Feeder {
             shared,
             log: Arc::clone(log),
             has_saved: false,
+            unwritten_state: None,
             saved_to: Index(0),
             saving: None,
             skipped: BTreeSet::new(),
@@ -256,6 +260,10 @@ impl Feeder {
     /// Ends a program that is older than the one before it, and would misunderstand the calls.
     fn refuse_versions(&mut self, newest: u32) {
         let because = format!("it understands calls up to version {newest}, and the cluster uses {}", self.version);
+        self.start_later(because);
+    }
+
+    fn start_later(&mut self, because: String) {
         self.end_process(&because, |_| true);
         self.phase = Phase::Down;
         self.report_down(because);
@@ -336,11 +344,15 @@ impl Feeder {
         (self.has_saved, self.saved_to) = (state.is_some(), upto);
         (self.phase, self.trouble, self.next_start) = (Phase::Down, Trouble::default(), Instant::now());
         self.pause = PAUSE_MIN;
-        if let Some(state) = state
-            && let Err(error) = write_state(&self.state_file("saved"), state)
-        {
-            self.exclude(format!("its state cannot be written to {}: {error}", self.dir.display()));
-        }
+        self.unwritten_state = state.map(|state| state.saved.clone());
+        // `start` tries again, and reports the error.
+        let _ = self.write_saved_state();
+    }
+
+    fn write_saved_state(&mut self) -> io::Result<()> {
+        self.unwritten_state.as_ref().map_or(Ok(()), |pieces| write_state(&self.state_file("saved"), pieces))?;
+        self.unwritten_state = None;
+        Ok(())
     }
 
     /// Gives the program the call alone at which the last process of this node was killed, as after the end of the
@@ -401,8 +413,13 @@ impl Feeder {
     fn hold_back(&mut self) {
         match self.calls.end() {
             Ok(place) => self.phase = Phase::Behind(place),
-            Err(error) => self.exclude(format!("its calls cannot be read again: {error}")),
+            Err(error) => self.note_unreadable_calls(&error),
         }
+    }
+
+    fn note_unreadable_calls(&mut self, error: &io::Error) {
+        let because = format!("its calls cannot be read again: {error}");
+        if self.calls.awaits_room() { self.start_later(because) } else { self.exclude(because) }
     }
 
     /// The version for a line; none if the copies have not agreed on one.
@@ -429,7 +446,7 @@ impl Feeder {
         if let Some(because) = self.why_unavailable() {
             return self.report(Input::ProgramSaved(Err(because)));
         }
-        let path = match self.state_file_as_text("new") {
+        let path = match self.state_file_as_text("new").and_then(|path| self.calls.begin_file().map(|()| path)) {
             Ok(path) => path,
             Err(because) => return self.report(Input::ProgramSaved(Err(because))),
         };
@@ -439,7 +456,6 @@ impl Feeder {
         let line = Line { id: Id::Other(id.clone()), save: Some(&path), time: self.time_ms, ..Line::default() };
         add_line(lines, &line);
         self.saving = Some(id.clone());
-        self.calls.begin_file();
         self.shared.lock().push([Request::Save(id)]);
     }
 
@@ -544,6 +560,9 @@ impl Feeder {
         }
         self.pause = (self.pause * 2).min(PAUSE_MAX);
         (self.started_at, self.next_start) = (Instant::now(), Instant::now() + self.pause);
+        if let Err(error) = self.write_saved_state() {
+            return self.report_down(format!("its state cannot be written to {}: {error}", self.dir.display()));
+        }
         let mut state = self.shared.lock();
         if state.is_closing {
             return;
@@ -654,7 +673,7 @@ impl Feeder {
                 self.phase = Phase::Behind(place);
                 self.shared.lock().awaited = awaited;
             }
-            Err(error) => return self.exclude(format!("its calls cannot be read again: {error}")),
+            Err(error) => return self.note_unreadable_calls(&error),
         }
         let is_single = |call: Index| self.trouble.single_call == Some(call);
         let attempts = self.trouble.call.map(|(call, tries)| (call, tries + u32::from(is_single(call))));
@@ -783,7 +802,6 @@ mod tests {
     use std::process::Command;
     use std::sync::mpsc::channel;
 
-    use bytes::Bytes;
     use raftctl_observe::LogOptions;
     use raftctl_storage::layout::ProgramCommand;
 
@@ -864,6 +882,22 @@ mod tests {
         feeder.has_saved = true;
         feeder.start();
         assert!(matches!(&feeder.phase, Phase::Excluded(because) if because.contains("UTF-8")));
+    }
+
+    #[test]
+    fn a_program_starts_with_its_whole_state_and_all_calls_once_its_files_can_be_written() {
+        for saved in [None, Some(state(0))] {
+            let dir = tempfile::tempdir().expect("there is room");
+            let files = dir.path().join("missing");
+            let (mut feeder, _answers) = feeder(dir.path(), files.clone());
+            feeder.take_all(vec![ProgramJob::Load(saved.clone()), call(2, 0)], &mut Vec::new());
+            feeder.start();
+            assert!(matches!(feeder.phase, Phase::Down) && feeder.trouble.is_down && feeder.stdin.is_none());
+            fs::create_dir(files).expect("there is room");
+            feeder.start();
+            assert!(matches!(feeder.phase, Phase::Current) && feeder.given_to == Index(2));
+            assert_eq!(fs::read(feeder.state_file("saved")).ok(), saved.map(|_| b"saved".to_vec()));
+        }
     }
 
     #[test]

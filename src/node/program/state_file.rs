@@ -5,7 +5,6 @@ use std::io::{self, Read as _, Write as _};
 use std::path::Path;
 
 use bytes::Bytes;
-use raftctl_kv::state_machine::ProgramState;
 
 /// Largest state that a program may save: each snapshot passes through the node's memory.
 const STATE_BYTES_MAX: u64 = 1 << 30;
@@ -13,9 +12,9 @@ const STATE_BYTES_MAX: u64 = 1 << 30;
 /// Size of the pieces in which a saved state is read.
 const PIECE_BYTES: u64 = 1 << 20;
 
-pub fn write_state(path: &Path, state: &ProgramState) -> io::Result<()> {
+pub fn write_state(path: &Path, pieces: &[Bytes]) -> io::Result<()> {
     let mut file = File::create(path)?;
-    state.saved.iter().try_for_each(|piece| file.write_all(piece))
+    pieces.iter().try_for_each(|piece| file.write_all(piece))
 }
 
 /// Reads a saved state, in pieces.
