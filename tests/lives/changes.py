@@ -166,6 +166,7 @@ def upgrade(life: Life, random: Random) -> None:
     raftctl = life.upgrade_to
     assert raftctl
     life.upgrade_to = None
+    life.has_old_nodes = True
     life.terminal.note("the operator installs the new raftctl")
     life.bed.upgrade(raftctl, random)
 

@@ -41,6 +41,8 @@ class Life:
         self.clients.declare("jobs", Kind.FILES)
         self.clients.declare("billing", Kind.COMPANY)
         self.upgrade_to = raftctl if previous else None
+        # Whether nodes of the previous release have run since the last audit, beside new ones.
+        self.has_old_nodes = False
         # Identities from before the open rotation of the CA.
         self.of_old_ca: list[Path] = []
         # Events neither stop nor remove the node of this name.
@@ -141,11 +143,14 @@ class Life:
         # If no voter may fail, even a planned restart leaves no majority.
         if len(self.impaired) > self.least_tolerance or (not self.least_tolerance and not self.pids <= pids):
             self.holder.excuse()
+        # A sick node of the previous release loses the leases of its clients.
+        if self.has_old_nodes and self.impaired:
+            self.holder.excuse()
         if self.bed.was_silent:
             self.holder.excuse("short")
         self.holder.audit(self.bed.endpoints(uses_etcd=True))
         self.impaired, self.least_tolerance, self.pids = set(), self.bed.tolerance(), pids
-        self.bed.was_silent = False
+        self.bed.was_silent = self.has_old_nodes = False
 
     def await_writes(self, since: float) -> None:
         for application in self.applications:
