@@ -81,9 +81,8 @@ pub struct MembershipSync {
     renewals_waiting: Vec<(ClientId, u64)>,
     /// Clients that wait for a change of the cluster's settings, or for another witness.
     changes_waiting: BTreeMap<ChangeTicket, (ClientId, u64)>,
-    /// The hosts that etcd clients need in the certificate.
-    needed_hosts: Vec<String>,
-    has_renewal_failed: bool,
+    /// A host that etcd clients need in the certificate, until that is renewed.
+    missing_host: Option<String>,
     /// Peers whose certificates this node has refused since they were last connected.
     pub distrusted: Distrusted,
 }
@@ -98,7 +97,7 @@ impl MembershipSync {
         (hosts, needed): (Vec<String>, Vec<String>),
     ) -> MembershipSync {
         let named = &access.identity().facts().hosts;
-        let lacks_host = needed.iter().any(|host| !named.contains(host));
+        let missing_host = needed.iter().find(|host| !named.contains(host)).cloned();
         // A name that was removed ends now, and not weeks later at the next renewal.
         let is_local = |host: &str| is_loopback(host) || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified());
         let has_removed_host = !needed.is_empty() && named.iter().any(|host| !hosts.contains(host) && !is_local(host));
@@ -106,7 +105,7 @@ impl MembershipSync {
             identity: access.identity().clone(),
             directory: access.directory().to_path_buf(),
             wants_authority_key: false,
-            renewals_requested: u64::from(lacks_host || has_removed_host),
+            renewals_requested: u64::from(missing_host.is_some() || has_removed_host),
             voters: Vec::new(),
             hosts,
         };
@@ -124,17 +123,14 @@ impl MembershipSync {
             members,
             renewals_waiting,
             changes_waiting: BTreeMap::new(),
-            needed_hosts: needed,
-            has_renewal_failed: false,
+            missing_host,
             distrusted: BTreeMap::new(),
         }
     }
 
-    /// The problem that etcd clients cannot verify this node until its certificate is renewed. A renewal normally takes
-    /// only a moment, so this is reported once it has failed.
+    /// The problem that etcd clients cannot verify this node until its certificate is renewed.
     pub fn missing_host(&self, name: Option<&str>) -> Option<Problem> {
-        let named = &self.access.identity().facts().hosts;
-        let host = self.needed_hosts.iter().find(|host| self.has_renewal_failed && !named.contains(host))?;
+        let host = self.missing_host.as_ref()?;
         let node = name.unwrap_or("a node");
         let message = format!("etcd clients cannot verify {node}, because its certificate lacks the host {host}");
         let fix = "its log shows why it gets no new one; if you keep the CA key, sign its request: \
@@ -314,7 +310,7 @@ impl EventLoop {
                 Err(because)
             }
         };
-        self.membership.has_renewal_failed = outcome.is_err();
+        self.membership.missing_host.take_if(|_| outcome.is_ok());
         let at = self.replica.core().config_id();
         for (client, id) in core::mem::take(&mut self.membership.renewals_waiting) {
             let answer = match &outcome {

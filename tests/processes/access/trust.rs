@@ -345,7 +345,8 @@ fn the_check_fails_until_the_certificate_for_a_new_etcd_address_is_signed() {
     home.ok(&["cluster", "up", "-d", "--nodes", "1", "--etcd", "https://127.0.0.1:0", "--external-ca"]);
     home.ok(&["cluster", "up", "-d", "--nodes", "1", "--etcd", "https://127.0.0.2:0", "--yes"]);
     let check = || home.run(&["status", "--check", "-o", "json"]);
-    wait_until("the check fails", || check().exit != 0 && check().stdout.contains("lacks the host 127.0.0.2"));
+    let first = check();
+    assert!(first.exit != 0 && first.stdout.contains("lacks the host 127.0.0.2"), "{}", first.stdout);
     let authority = home.0.path().join("demo/ca").display().to_string();
     home.ok(&["cert", "sign", "--ca", &authority, "--wait", "--yes"]);
     wait_until("the check passes", || check().exit == 0);
