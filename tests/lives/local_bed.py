@@ -1,6 +1,7 @@
 """Local nodes, each with a loopback address of its own. After a disaster, the operator has a new state directory."""
 
 import contextlib
+import glob
 import json
 import shlex
 import sys
@@ -108,7 +109,9 @@ class LocalBed(Bed):
         running = {directory.name: pid for directory in directories if (pid := running_pid(directory))}
         if running:
             self.terminal.run(f"kill -KILL {' '.join(map(str, running.values()))}  # {' '.join(running)}")
-        if all(any(map(running_pid, directories)) for _ in attempts(30)):
+        # A process keeps its locks until its last thread has ended.
+        threads = [f"/proc/{pid}/task/*/fd/*" for pid in running.values()]
+        if all(any(map(glob.glob, threads)) for _ in attempts(30)):
             raise RuntimeError(f"{running} do not end")
 
     def cut_off(self, node: Node, random: Random) -> None:

@@ -32,6 +32,7 @@ def audit_logs(life: Life) -> None:
 def audit_newest_log(life: Life) -> tuple[list[Any], dict[str, Item]]:
     """All nodes have just ended, so the newest log must have every write. Returns all logs, and the state of that one."""
     ended = life.calendar.now()
+    remove_damaged_snapshots(life)
     verified = read(life, f"verify {' '.join(str(life.bed.directory(node)) for node in life.bed.nodes)}")[0]["logs"]
     newest = max(verified, key=lambda log: (log["last_term"], log["last"]))
     state = read(life, f"state {newest['path']} --prefix data/ --at {newest['last']}")[0]
@@ -39,6 +40,16 @@ def audit_newest_log(life: Life) -> tuple[list[Any], dict[str, Item]]:
     # The program's state is no part of the keys.
     life.ledger.judge(items, ended, without="calls")
     return verified, items
+
+
+def remove_damaged_snapshots(life: Life) -> None:
+    """A node keeps a damaged snapshot that a newer one has replaced, until it is old. `log verify` must find it."""
+    for file, content in sorted(life.damaged_snapshots.items()):
+        if file.exists() and file.read_bytes() == content:
+            output = life.terminal.look(f"raftctl log verify {file.parents[2]}")
+            if output.ok:
+                raise Fault(Rule.WRONG_LOG, f"{file} is damaged, but: {output}")
+            file.unlink()
 
 
 def read(life: Life, command: str) -> list[Any]:

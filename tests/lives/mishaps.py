@@ -136,6 +136,8 @@ def damage_file(life: Life, random: Random) -> None:
         life.terminal.note(f"{file} is overwritten with random bytes")
         content = bytearray(random.randbytes(len(content)))
     file.write_bytes(content)
+    if file.suffix == ".snap":
+        life.damaged_snapshots[file] = bytes(content)
 
 
 def damage_memory(life: Life, random: Random) -> None:

@@ -8,6 +8,7 @@ Like most etcd clients, it reads its certificates once. Debian's Python has its 
 import itertools
 import json
 import os
+import signal
 import sys
 import threading
 from pathlib import Path
@@ -65,11 +66,15 @@ def main() -> None:
                 if request["op"] == "watch":
                     threading.Thread(target=watch, args=(channel, request), daemon=True).start()
                     continue
+                # Under libfaketime, gRPC can miss a deadline. The alarm ends the process then, and the life restarts it.
+                signal.alarm(3 * TIMEOUT)
                 try:
                     answer(request, ok=True, revision=put(channel, request))
                 except grpc.RpcError as error:
                     answer(request, ok=False, error="unknown", message=f"{endpoint}: {error.details()}")
                     break
+                finally:
+                    signal.alarm(0)
             else:
                 return
 
