@@ -159,6 +159,9 @@ def empty_laptop(life: Life, random: Random) -> None:
 
 def heavy_load(life: Life, random: Random) -> None:
     assert life.ballast
+    if life.has_old_nodes:
+        # This ends the upgrade, because the load would kill a node of the previous release.
+        life.operator.settle()
     life.ballast.overwrite_and_read(life.bed.endpoints(uses_etcd=True), random)
 
 

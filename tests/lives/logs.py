@@ -11,6 +11,10 @@ def audit_logs(life: Life) -> None:
     """Ends a life with a crash."""
     doomed = "data/doomed"
     if len(life.bed.voters()) >= 3:
+        # The leader may be the last of the endpoints that an application has started with.
+        for application in life.applications:
+            application.deploy(life.bed.endpoints(application.uses_etcd))
+        life.await_writes(life.calendar.now())
         # This write stays in the log of a leader that is cut off, and the others replace its index.
         life.ledger.send("doomed", doomed, life.calendar.now())
         life.bed.strand_write(life.status["leader"], f"put {doomed} {value_of(doomed)}")

@@ -208,7 +208,8 @@ def disaster(life: Life, survivors: list[Node], random: Random) -> None:
     nodes = [replace(node) for node in life.bed.nodes]
     life.bed.lose(survivors, random)
     if life.bed.nodes != nodes:
-        life.lost_a_pair = was_pair
+        # A restore without the CA key makes a copy, and warns that it leaves the old witness open.
+        life.lost_a_pair = was_pair and (bool(survivors) or "external-ca" not in life.bed.kind)
     lost_at = life.calendar.now()
     # Without the store, a recovery has only the survivors, and says so.
     promised = 0.0 if survivors and life.bed.store.is_down else life.ledger.promised
