@@ -81,8 +81,8 @@ pub struct MembershipSync {
     renewals_waiting: Vec<(ClientId, u64)>,
     /// Clients that wait for a change of the cluster's settings, or for another witness.
     changes_waiting: BTreeMap<ChangeTicket, (ClientId, u64)>,
-    /// A host that etcd clients need in the certificate, until that is renewed.
-    missing_host: Option<String>,
+    /// The hosts that etcd clients need in the certificate.
+    needed_hosts: Vec<String>,
     /// Peers whose certificates this node has refused since they were last connected.
     pub distrusted: Distrusted,
 }
@@ -97,7 +97,7 @@ impl MembershipSync {
         (hosts, needed): (Vec<String>, Vec<String>),
     ) -> MembershipSync {
         let named = &access.identity().facts().hosts;
-        let missing_host = needed.iter().find(|host| !named.contains(host)).cloned();
+        let lacks_host = needed.iter().any(|host| !named.contains(host));
         // A name that was removed ends now, and not weeks later at the next renewal.
         let is_local = |host: &str| is_loopback(host) || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified());
         let has_removed_host = !needed.is_empty() && named.iter().any(|host| !hosts.contains(host) && !is_local(host));
@@ -105,7 +105,7 @@ impl MembershipSync {
             identity: access.identity().clone(),
             directory: access.directory().to_path_buf(),
             wants_authority_key: false,
-            renewals_requested: u64::from(missing_host.is_some() || has_removed_host),
+            renewals_requested: u64::from(lacks_host || has_removed_host),
             voters: Vec::new(),
             hosts,
         };
@@ -123,14 +123,15 @@ impl MembershipSync {
             members,
             renewals_waiting,
             changes_waiting: BTreeMap::new(),
-            missing_host,
+            needed_hosts: needed,
             distrusted: BTreeMap::new(),
         }
     }
 
     /// The problem that etcd clients cannot verify this node until its certificate is renewed.
     pub fn missing_host(&self, name: Option<&str>) -> Option<Problem> {
-        let host = self.missing_host.as_ref()?;
+        let named = &self.access.identity().facts().hosts;
+        let host = self.needed_hosts.iter().find(|host| !named.contains(host))?;
         let node = name.unwrap_or("a node");
         let message = format!("etcd clients cannot verify {node}, because its certificate lacks the host {host}");
         let fix = "its log shows why it gets no new one; if you keep the CA key, sign its request: \
@@ -310,7 +311,6 @@ impl EventLoop {
                 Err(because)
             }
         };
-        self.membership.missing_host.take_if(|_| outcome.is_ok());
         let at = self.replica.core().config_id();
         for (client, id) in core::mem::take(&mut self.membership.renewals_waiting) {
             let answer = match &outcome {

@@ -245,7 +245,9 @@ fn hosts_of(dir: &Path, file: &NodeFile) -> Result<(Vec<String>, Vec<String>), N
         if is_everywhere { own.clone() } else { address.ip().to_string() }
     });
     let others = layout::other_hosts(dir).map_err(NodeError::RunFile)?;
-    let needed: Vec<String> = served_at.into_iter().chain(others).collect();
+    // A certificate has only one spelling of each IP address.
+    let as_certified = |host: String| host.parse::<std::net::IpAddr>().map_or(host, |address| address.to_string());
+    let needed: Vec<String> = served_at.into_iter().chain(others).map(as_certified).collect();
     let mut hosts = address_hosts(&file.advertise, &file.listen);
     for host in &needed {
         if !hosts.contains(host) {

@@ -1,7 +1,7 @@
 //! Calls that a new process of the user's program gets again: those after its saved state, as lines in files.
 
 use std::fs::{self, File};
-use std::io::{self, BufRead as _, BufReader, Seek as _, SeekFrom, Write as _};
+use std::io::{self, BufRead as _, BufReader, Read, Seek as _, SeekFrom, Write as _};
 use std::path::PathBuf;
 
 use raftctl_raft::Index;
@@ -18,7 +18,7 @@ pub struct Place {
 /// Size of the lines that are gathered for one write.
 const WAITING_BYTES_MAX: usize = 64 << 10;
 
-/// Maximum size of the lines that wait for room on the disk. A node with a full disk soon accepts no more calls.
+/// Maximum size of the lines that wait for room on the disk.
 const UNWRITTEN_BYTES_MAX: usize = 16 << 20;
 
 /// Keeps the calls in files without names, which vanish when the node's process ends. A new file begins when the
@@ -27,7 +27,7 @@ const UNWRITTEN_BYTES_MAX: usize = 16 << 20;
 pub struct CallFiles {
     dir: PathBuf,
     files: Vec<File>,
-    /// Lines that are not written to the last file yet.
+    /// The end of the last file that is not written yet.
     waiting: Vec<u8>,
     /// The first call that is kept, and the first one of the newest file.
     first: Option<Index>,
@@ -118,11 +118,6 @@ impl CallFiles {
         format!("cannot write calls to {}: {error}", self.dir.display())
     }
 
-    /// After an error: whether no call is lost, and a later attempt may succeed.
-    pub fn awaits_room(&self) -> bool {
-        !self.waiting.is_empty() && self.problem().is_none()
-    }
-
     /// Why some calls are missing here.
     pub fn problem(&self) -> Option<&str> {
         self.older_problem.as_deref().or(self.problem.as_deref())
@@ -135,18 +130,17 @@ impl CallFiles {
     /// Passes the lines from `place` on to `take`, until `take` stops. Returns the place at which to continue another
     /// time, and the value with which `take` stopped; none at the end.
     pub fn read<T>(
-        &mut self,
+        &self,
         mut place: Place,
         mut take: impl FnMut(Index, &[u8]) -> AfterLine<T>,
     ) -> io::Result<(Place, Option<T>)> {
-        self.write()?;
         if let Some(problem) = self.problem() {
             return Err(io::Error::other(problem.to_owned()));
         }
         let mut line = Vec::new();
-        while let Some(file) = self.files.get_mut(place.file) {
-            file.seek(SeekFrom::Start(place.offset))?;
-            let mut lines = BufReader::with_capacity(64 << 10, &mut *file);
+        let end = self.end()?;
+        while place.file <= end.file {
+            let mut lines = BufReader::with_capacity(64 << 10, self.rest_of_file(place, end)?);
             let stopped = loop {
                 line.clear();
                 if lines.read_until(b'\n', &mut line)? == 0 {
@@ -166,15 +160,23 @@ impl CallFiles {
             }
             place = Place { file: place.file + 1, offset: 0 };
         }
-        Ok((self.end()?, None))
+        Ok((end, None))
+    }
+
+    /// Includes the bytes that wait, so that a program can start again while the disk is full.
+    fn rest_of_file(&self, place: Place, end: Place) -> io::Result<Box<dyn Read + '_>> {
+        let unread = if place.file == end.file { end.offset.saturating_sub(place.offset) } else { 0 };
+        let waiting = &self.waiting[self.waiting.len().saturating_sub(unread as usize)..];
+        let Some(mut file) = self.files.get(place.file) else { return Ok(Box::new(waiting)) };
+        file.seek(SeekFrom::Start(place.offset))?;
+        Ok(Box::new(file.chain(waiting)))
     }
 
     /// The place of the next line to be added.
-    pub fn end(&mut self) -> io::Result<Place> {
-        self.write()?;
+    pub fn end(&self) -> io::Result<Place> {
         let last = self.files.len().saturating_sub(1);
         let offset = self.files.last().map_or(Ok(0), |file| file.metadata().map(|metadata| metadata.len()))?;
-        Ok(Place { file: last, offset })
+        Ok(Place { file: last, offset: offset + self.waiting.len() as u64 })
     }
 }
 
@@ -225,6 +227,22 @@ mod tests {
     }
 
     #[test]
+    fn a_line_is_read_whole_wherever_a_write_has_stopped() {
+        let lines = b"{\"id\":1,\"call\":1}\n{\"id\":2,\"call\":1}\n";
+        for written in 0..=lines.len() {
+            let dir = tempfile::tempdir().expect("there is room");
+            let mut files = CallFiles::new(dir.path().to_path_buf());
+            files.add(Index(1), &lines[..written]);
+            files.write().expect("there is room");
+            files.add(Index(2), &lines[written..]);
+            let next = |place| files.read(place, |_, line| AfterLine::StopAfter(line.to_vec())).expect("it is there");
+            let (place, first) = next(Place::default());
+            let (place, second) = next(place);
+            assert_eq!([first, second, next(place).1].into_iter().flatten().collect::<Vec<_>>().concat(), lines);
+        }
+    }
+
+    #[test]
     fn a_program_that_can_never_save_needs_two_open_files_at_most() {
         let dir = tempfile::tempdir().expect("there is room");
         let mut files = CallFiles::new(dir.path().to_path_buf());
@@ -255,10 +273,11 @@ mod tests {
             files.add(Index(call), format!("{{\"id\":{call},\"call\":1}}\n").as_bytes());
             files.read(Place::default(), |call, _| AfterLine::StopBefore(call)).map(|(_, first)| first)
         };
-        files.files = vec![File::options().append(true).open("/dev/full").expect("it is there")];
-        assert!(add(&mut files, 1).is_err() && files.awaits_room() && files.begin_file().is_err());
+        fs::write(dir.path().join("empty"), "").expect("there is room");
+        files.files = vec![File::open(dir.path().join("empty")).expect("it is there, but only for reading")];
+        assert!(add(&mut files, 1).is_ok_and(|first| first == Some(Index(1))) && files.begin_file().is_err());
         files.add(Index(1), &vec![b' '; UNWRITTEN_BYTES_MAX]);
-        assert!(files.problem().is_some() && !files.awaits_room());
+        assert!(files.problem().is_some());
         files.begin_file().expect("there is room");
         assert!(add(&mut files, 2).is_err(), "the program has not saved its state yet");
         files.drop_older();

@@ -260,10 +260,6 @@ impl Feeder {
     /// Ends a program that is older than the one before it, and would misunderstand the calls.
     fn refuse_versions(&mut self, newest: u32) {
         let because = format!("it understands calls up to version {newest}, and the cluster uses {}", self.version);
-        self.start_later(because);
-    }
-
-    fn start_later(&mut self, because: String) {
         self.end_process(&because, |_| true);
         self.phase = Phase::Down;
         self.report_down(because);
@@ -413,13 +409,8 @@ impl Feeder {
     fn hold_back(&mut self) {
         match self.calls.end() {
             Ok(place) => self.phase = Phase::Behind(place),
-            Err(error) => self.note_unreadable_calls(&error),
+            Err(error) => self.exclude(format!("its calls cannot be read again: {error}")),
         }
-    }
-
-    fn note_unreadable_calls(&mut self, error: &io::Error) {
-        let because = format!("its calls cannot be read again: {error}");
-        if self.calls.awaits_room() { self.start_later(because) } else { self.exclude(because) }
     }
 
     /// The version for a line; none if the copies have not agreed on one.
@@ -446,13 +437,14 @@ impl Feeder {
         if let Some(because) = self.why_unavailable() {
             return self.report(Input::ProgramSaved(Err(because)));
         }
+        // A failed save may have filled the disk.
+        let _ = fs::remove_file(self.state_file("new"));
         let path = match self.state_file_as_text("new").and_then(|path| self.calls.begin_file().map(|()| path)) {
             Ok(path) => path,
             Err(because) => return self.report(Input::ProgramSaved(Err(because))),
         };
         self.last_number += 1;
         let id = format!("s{}", self.last_number);
-        let _ = fs::remove_file(&path);
         let line = Line { id: Id::Other(id.clone()), save: Some(&path), time: self.time_ms, ..Line::default() };
         add_line(lines, &line);
         self.saving = Some(id.clone());
@@ -673,7 +665,7 @@ impl Feeder {
                 self.phase = Phase::Behind(place);
                 self.shared.lock().awaited = awaited;
             }
-            Err(error) => return self.note_unreadable_calls(&error),
+            Err(error) => return self.exclude(format!("its calls cannot be read again: {error}")),
         }
         let is_single = |call: Index| self.trouble.single_call == Some(call);
         let attempts = self.trouble.call.map(|(call, tries)| (call, tries + u32::from(is_single(call))));
@@ -885,19 +877,26 @@ mod tests {
     }
 
     #[test]
-    fn a_program_starts_with_its_whole_state_and_all_calls_once_its_files_can_be_written() {
-        for saved in [None, Some(state(0))] {
-            let dir = tempfile::tempdir().expect("there is room");
-            let files = dir.path().join("missing");
-            let (mut feeder, _answers) = feeder(dir.path(), files.clone());
-            feeder.take_all(vec![ProgramJob::Load(saved.clone()), call(2, 0)], &mut Vec::new());
-            feeder.start();
-            assert!(matches!(feeder.phase, Phase::Down) && feeder.trouble.is_down && feeder.stdin.is_none());
-            fs::create_dir(files).expect("there is room");
-            feeder.start();
-            assert!(matches!(feeder.phase, Phase::Current) && feeder.given_to == Index(2));
-            assert_eq!(fs::read(feeder.state_file("saved")).ok(), saved.map(|_| b"saved".to_vec()));
-        }
+    fn a_program_starts_with_its_whole_state_once_that_can_be_written() {
+        let dir = tempfile::tempdir().expect("there is room");
+        let files = dir.path().join("missing");
+        let (mut feeder, _answers) = feeder(dir.path(), files.clone());
+        feeder.take(ProgramJob::Load(Some(state(0))), &mut Vec::new());
+        feeder.start();
+        assert!(matches!(feeder.phase, Phase::Down) && feeder.trouble.is_down && feeder.stdin.is_none());
+        fs::create_dir(files).expect("there is room");
+        feeder.start();
+        assert!(matches!(feeder.phase, Phase::Current));
+        assert_eq!(fs::read(feeder.state_file("saved")).expect("it was written"), b"saved");
+    }
+
+    #[test]
+    fn a_program_gets_its_calls_again_although_they_cannot_be_written() {
+        let dir = tempfile::tempdir().expect("there is room");
+        let (mut feeder, _answers) = feeder(dir.path(), dir.path().join("missing"));
+        feeder.take_all(vec![ProgramJob::Load(None), call(2, 0)], &mut Vec::new());
+        feeder.start();
+        assert!(matches!(feeder.phase, Phase::Current) && feeder.given_to == Index(2));
     }
 
     #[test]

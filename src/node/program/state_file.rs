@@ -14,7 +14,8 @@ const PIECE_BYTES: u64 = 1 << 20;
 
 pub fn write_state(path: &Path, pieces: &[Bytes]) -> io::Result<()> {
     let mut file = File::create(path)?;
-    pieces.iter().try_for_each(|piece| file.write_all(piece))
+    // A partial file would only keep the disk full.
+    pieces.iter().try_for_each(|piece| file.write_all(piece)).inspect_err(|_| drop(std::fs::remove_file(path)))
 }
 
 /// Reads a saved state, in pieces.
