@@ -29,6 +29,9 @@ pub const FINISH: &str = "removing the old CA";
 /// Maximum time to wait for the next node to get its new certificate.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
+/// Time in which a node fetches a certificate that the admin has signed. It asks every ten seconds.
+const FETCH_TIME_MAX: Duration = Duration::from_secs(15);
+
 /// Interval between two requests for the status of the nodes.
 pub const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -181,13 +184,7 @@ pub async fn finish_with(
     let external = external.map(|external| external.or_successor(&authorities)).transpose()?;
     let mut renewed = Vec::new();
     if authorities.is_rotating() {
-        let statuses = session.admin().status_of_all(STATUS_TIMEOUT).await;
-        refuse_while_needed(
-            &session.view,
-            &authorities,
-            &statuses,
-            external.as_ref().map(|external| external.directory),
-        )?;
+        require_renewed_nodes(&mut session, &authorities, external.as_ref().map(|external| external.directory)).await?;
         if !authorities.signs(Some(&authority_text(&session.own.facts().issuer))) {
             session.renew_own(external.as_ref().map(|external| &external.authority)).await?;
             renewed.push(session.own.subject().to_string());
@@ -268,6 +265,24 @@ async fn renew_older_nodes(session: &mut Session<'_, impl Access>) -> Vec<String
         }
     }
     renewed
+}
+
+/// As `refuse_while_needed`. If the admin has nothing left to sign, this waits for the nodes to fetch their certificates.
+async fn require_renewed_nodes(
+    session: &mut Session<'_, impl Access>,
+    authorities: &Authorities,
+    external: Option<&Path>,
+) -> Result<(), Failure> {
+    let deadline = Instant::now() + FETCH_TIME_MAX;
+    loop {
+        let statuses = session.admin().status_of_all(STATUS_TIMEOUT).await;
+        let Err(refusal) = refuse_while_needed(&session.view, authorities, &statuses, external) else { return Ok(()) };
+        let may_wait = external.is_some() && statuses.iter().all(|(_, status)| status.is_ok());
+        if !may_wait || Instant::now() >= deadline || !session.admin().signing_requests(None).await?.is_empty() {
+            return Err(refusal);
+        }
+        session.admin().pause(POLL_INTERVAL).await;
+    }
 }
 
 /// Fails unless every member is known to have a certificate of the signing authority. `external` is the directory

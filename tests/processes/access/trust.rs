@@ -369,6 +369,20 @@ fn a_rotation_waits_for_a_node_that_falls_silent_for_a_while() {
 }
 
 #[test]
+#[ignore = "thorough"]
+fn a_finish_waits_until_a_node_has_fetched_its_signed_certificate() {
+    let home = Home::new();
+    home.ok(&["cluster", "up", "-d", "--nodes", "1", "--external-ca"]);
+    // The interrupted command may have signed already.
+    let finished = home.follow(
+        "cd $RAFTCTL_HOME; mkfifo said; raftctl cert rotate --ca=demo/ca --yes 2>said & \
+         grep -q 'now signs' said; kill -KILL $!; raftctl cert sign --ca=demo/ca --wait --timeout 5s --yes || true; \
+         raftctl cert rotate --ca=demo/ca --finish --yes",
+    );
+    assert_eq!(finished.exit, 0, "{finished:?}");
+}
+
+#[test]
 fn a_repeated_finish_removes_the_old_ca_from_the_files_of_the_admin() {
     let home = Home::new();
     home.ok(&["cluster", "up", "-d", "--nodes", "1", "--external-ca"]);
