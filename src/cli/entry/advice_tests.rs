@@ -193,6 +193,7 @@ fn scripts_get_each_command_with_its_kind_from_a_value_and_from_its_text() {
         ("cluster up", "FILE", Template),
         ("cert rotate", "--ca=DIR", Template),
         ("config set", "", Template),
+        ("put", "<KEY> <VALUE>", Template),
         ("member remove", "n4", LastResort),
         ("cluster up", "FILE --fresh", LastResort),
     ] {
