@@ -38,7 +38,8 @@ def replace_node(life: Life, random: Random) -> None:
 
 def edit_cluster_setting(life: Life, random: Random) -> None:
     life.bed.settings["raft"]["election_timeout"] = f"{random.randrange(1300, 2000)}ms"
-    life.bed.settings["limits"]["history_changes"] = random.randrange(100, 1000)
+    # A watch ends if an import makes more changes at once than the history holds.
+    life.bed.settings["limits"]["history_changes"] = random.randrange(100, 1000) * (100 if life.ballast else 1)
     life.bed.apply()
 
 

@@ -13,6 +13,8 @@ from person import Operator
 
 HOSTS = Path(__file__).resolve().parents[1] / "beds/hosts"
 UP = "raftctl cluster up prod.yaml --yes"
+# raftctl copies no credentials for a witness, so the operator puts them on every machine.
+CREDENTIALS = "/media/credentials"
 UPGRADE = "raftctl cluster upgrade --cluster prod"
 # `down` deletes the hosts, so their journals are saved first.
 LAUNCH = """
@@ -45,6 +47,7 @@ class HostsBed(Bed):
     def __init__(self, operator: Operator, kind: list[str]) -> None:
         super().__init__(operator, kind)
         Path("bin/hosts").symlink_to(HOSTS)
+        self.terminal.prepare(f"mount -t tmpfs tmpfs /media && cp credentials {CREDENTIALS}")
         self.settings["etcd"] = "https://0.0.0.0:2379"
         # The hosts that no disaster has taken, also those that are off or have left the cluster.
         self.hosts: set[str] = set()
@@ -54,6 +57,10 @@ class HostsBed(Bed):
         self.is_upgrade_open = False
         self.will_roll_back = False
         operator.manual_steps["E0243"] = self.follow_on_host
+
+    def new_witness(self) -> None:
+        super().new_witness()
+        self.settings["witness"] = self.settings["witness"].replace(str(Path("credentials").absolute()), CREDENTIALS)
 
     def follow_on_host(self, complaint: Complaint) -> None:
         """The advice for a node that does not start may have a step on its host, before its command."""
@@ -100,6 +107,9 @@ class HostsBed(Bed):
             if host not in self.hosts:
                 self.control("up", host)
                 self.hosts.add(host)
+            if "witness" in self.settings:
+                # A host that is off has the file already.
+                self.terminal.look(f"ssh ops@{host} sudo install -D -m 644 /dev/stdin {CREDENTIALS} <credentials")
         self.write_file(
             [{"name": node.name, "role": node.role, "host": f"ops@{self.host(node)}"} for node in self.nodes]
         )

@@ -149,7 +149,7 @@ class Operator:
 
     def follow_status(self, complaint: Complaint, depth: int) -> None:
         """Much advice is to look at the status, which then has the command."""
-        if any(" status" in line for _, line in complaint.commands or []):
+        if "`status` shows" in complaint.advice or any(" status" in line for _, line in complaint.commands or []):
             problem = next(filter(self.can_follow, problems_in(self.terminal.look(CHECK))), None)
             if problem:
                 self.follow(problem, self.command_for(problem), depth)

@@ -54,8 +54,9 @@ func main() {
 
 func connect(identity, endpoints string) *clientv3.Client {
 	config := clientv3.Config{
-		Endpoints:            strings.Split(endpoints, ","),
-		DialTimeout:          10 * time.Second,
+		Endpoints: strings.Split(endpoints, ","),
+		// The library also ends a session whose first renewal takes longer than this.
+		DialTimeout:          30 * time.Second,
 		DialKeepAliveTime:    10 * time.Second,
 		DialKeepAliveTimeout: 3 * time.Second,
 	}
