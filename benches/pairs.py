@@ -3,10 +3,11 @@
 
     benches/pairs.py OLD NEW
     benches/pairs.py NEW "LD_PRELOAD=libjemalloc.so.2 NEW" --only 'put 16x16'
+    benches/pairs.py valkey NEW --only 'native put'
 
 Each round starts a new cluster for each binary, in a random order. The table compares each binary with the first one. It
-has the geometric mean of the rounds' ratios, and its 95 % confidence interval. Needs root, iproute2, iptables and a C
-compiler.
+has the geometric mean of the rounds' ratios, and its 95 % confidence interval. The rows with µs compare the nodes' CPU
+time for each call. Needs root, iproute2, iptables and a C compiler, and for `valkey` its server.
 """
 
 import argparse
@@ -22,27 +23,37 @@ from collections import defaultdict
 from pathlib import Path
 from typing import Any
 
-from versions import build_etcd_client, cluster, enter_own_network, port, run
+from versions import BENCHES, build_etcd_client, cluster, cpu_us, enter_own_network, port, run
 
 # The etcd client writes the keys before it reads them.
 ROWS = [
     *["native put 1x1", "native put 16x16", "native put 100x1", "native put 1000x1", "native get 16x16"],
-    *["etcd put 16x16", "etcd put 100x1", "etcd get 16x16", "etcd txn 16x16", "etcd watch 16x16"],
+    *["etcd put 16x16", "etcd put 100x1", "etcd get 16x16", "etcd get 1000x1", "etcd txn 16x16", "etcd watch 16x16"],
 ]
+# Of `etcd/calls.c`.
+WARM_UP_SECONDS = 0.5
 
 
-def rate(row: str, binary: str, leader: dict[str, Any], seconds: float, scratch: Path) -> float:
+def measure(row: str, binary: str, nodes: list[dict[str, Any]], seconds: float, scratch: Path) -> dict[str, float]:
     protocol, kind, shape = row.split()
     connections, in_flight = shape.split("x")
-    if protocol == "etcd":
-        report = run(scratch / "calls", f"{port(leader['etcd'])} {connections} {in_flight} {seconds} {kind}")
-    else:
+    if protocol == "native":
         load = f"--connections {connections} --in-flight {in_flight} --warm-up 300ms --duration {seconds * 1e3:.0f}ms"
-        report = run(binary, f"bench -q -o json --no-session --mix {kind} {load}")
-    return float(json.loads(report)["ops_per_second"])
+        return {row: json.loads(run(binary, f"bench -q -o json --no-session --mix {kind} {load}"))["ops_per_second"]}
+    before = sum(cpu_us(node["pid"]) for node in nodes)
+    report = run(scratch / "calls", f"{port(nodes[0]['etcd'])} {connections} {in_flight} {seconds} {kind}")
+    rate, used = json.loads(report)["ops_per_second"], sum(cpu_us(node["pid"]) for node in nodes) - before
+    return {row: rate, f"{row} µs": used / max(rate * (WARM_UP_SECONDS + seconds), 1)}
+
+
+def valkey_rate(row: str, seconds: float) -> float:
+    words = f"valkey {row.split()[2].replace('x', ' ')} {math.ceil(seconds)}"
+    return float(json.loads(run(BENCHES / "rivals/anchor.sh", words))["ops_per_s"])
 
 
 def measure_round(command: str, rows: list[str], seconds: float, scratch: Path) -> dict[str, float]:
+    if command == "valkey":
+        return {row: valkey_rate(row, seconds) for row in rows if row.startswith("native put")}
     *assignments, binary = shlex.split(command)
     variables = dict(assignment.split("=", 1) for assignment in assignments)
     os.environ.update(variables)
@@ -50,7 +61,14 @@ def measure_round(command: str, rows: list[str], seconds: float, scratch: Path) 
         # Only the nodes get them.
         for name in variables:
             del os.environ[name]
-        return {row: rate(row, binary, nodes[0], seconds, scratch) for row in rows}
+        return {name: value for row in rows for name, value in measure(row, binary, nodes, seconds, scratch).items()}
+
+
+def spread(values: list[float]) -> str:
+    digits = 1 if max(values, default=0) < 1000 else 0
+    return (
+        f"{statistics.median(values):.{digits}f} ({min(values):.{digits}f}-{max(values):.{digits}f})" if values else "-"
+    )
 
 
 def comparison(rates: list[float], first_rates: list[float]) -> str:
@@ -82,9 +100,9 @@ def main() -> None:
                     for row, value in measured.items():
                         rates[row, column].append(value)
     finally:
-        for row in [row for row in rows if rates[row, 0]]:
+        for row in [row for row, column in rates if column == 0]:
             others = (comparison(rates[row, column], rates[row, 0]) for column in columns[1:])
-            print(f"{row:18} {statistics.median(rates[row, 0]):8.0f}/s", *others, sep="   ")
+            print(f"{row:20}", *others, "medians:", *(spread(rates[row, column]) for column in columns), sep="   ")
 
 
 if __name__ == "__main__":
