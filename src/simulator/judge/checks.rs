@@ -444,10 +444,7 @@ impl Checks {
                 self.leads(members, at, term)
             }
             Message::AppendEntriesReply { success: true, match_index, .. } => {
-                hold(*match_index <= member.last(), Promise::StableStorage, || {
-                    format!("{it} says that it has entry {match_index}, and has stored {}", count(member.last()))
-                })?;
-                self.refusals.retain(|(follower, _, _), _| *follower != at);
+                self.acknowledges(member, at, *match_index)?;
                 heard.map_or(Ok(()), |heard| agrees(member, &it, to, heard, *match_index))?;
                 has_the_same(&members[to], to, member, &it, *match_index)
             }
@@ -463,10 +460,7 @@ impl Checks {
                 self.leads(members, at, term)
             }
             Message::InstallSnapshotReply { match_index, .. } => {
-                hold(*match_index <= member.last(), Promise::StableStorage, || {
-                    format!("{it} says that it has entry {match_index}, and has stored {}", count(member.last()))
-                })?;
-                self.refusals.retain(|(follower, _, _), _| *follower != at);
+                self.acknowledges(member, at, *match_index)?;
                 has_the_same(&members[to], to, member, &it, *match_index)
             }
             Message::RequestVoteReply { .. } => {
@@ -474,6 +468,14 @@ impl Checks {
                 Ok(())
             }
         }
+    }
+
+    fn acknowledges(&mut self, member: &Member, at: usize, match_index: u64) -> Checked {
+        hold(match_index <= member.last(), Promise::StableStorage, || {
+            format!("{} says that it has entry {match_index}, and has stored {}", name(at), count(member.last()))
+        })?;
+        self.refusals.retain(|(follower, _, _), _| *follower != at);
+        Ok(())
     }
 
     /// A follower gets entries after `previous`, so its refusals of later ones no longer count against the leader.
