@@ -220,6 +220,7 @@ fn contradict_a_node(own_writes: usize) {
     // On a busy machine, both may have led the same term. Then only a further entry shows that their logs differ.
     home.run(&["submit", "put", "other", "again", "--timeout", "5s"]);
     wait_until("n1 has met its leader", || directory(&home, "n1").join("outdated").exists());
+    wait_until("n1 has ended", || !home.run(&["cluster", "start", "n1"]).stderr.contains("already running"));
     let refused = home.run(&["cluster", "start", "n1"]);
     assert!(refused.exit != 0 && refused.stderr.contains("snapshot save"), "{refused:?}");
     assert!(home.run(&["status"]).stdout.contains("must not start again"));
