@@ -10,6 +10,8 @@ PLACEHOLDER = re.compile(r"[ =][A-Z]{3,}\b")
 PRECAUTIONS = ("raftctl snapshot save ", "raftctl bundle ")
 # Their condition holds for the operator, who knows that this cluster is production, and that no lost disk returns.
 RESORTS = ("raftctl snapshot keep-cluster ", "raftctl recover ")
+# The operator also knows that a node whose joining was interrupted runs on no other machine.
+UNFINISHED_JOIN = "E1003"
 
 
 @dataclass(frozen=True)
@@ -36,7 +38,8 @@ class Complaint:
             line = advised
             for placeholder, words in known.items():
                 line = line.replace(placeholder, words)
-            is_resort = kind == "last_resort" and line.startswith(RESORTS) and "--prefer survivor" not in line
+            is_justified = line.startswith(RESORTS) or self.code == UNFINISHED_JOIN
+            is_resort = kind == "last_resort" and is_justified and "--prefer survivor" not in line
             is_filled = (is_resort or (kind == "template" and line != advised)) and not PLACEHOLDER.search(line)
             if (kind == "changes" or is_filled) and not line.startswith(PRECAUTIONS):
                 lines.append(line)

@@ -22,6 +22,7 @@ from memory_limits import Group, documented_mib, parent_of_groups
 
 UP = "raftctl cluster up -d prod.yaml --yes"
 SIGN = "while :; do raftctl cert sign --ca ca --wait --yes --timeout 1m; sleep 1; done"
+CA_DIRECTORY = {"--ca DIR": "--ca ca", "--ca=DIR": "--ca=ca"}
 # The manual's formula does not know the user's program, which shares the limit of its node.
 PROGRAM_MIB = 16
 
@@ -100,7 +101,10 @@ class LocalBed(Bed):
         self.operator.companions = {"cluster up": SIGN} if is_external else {}
         if is_external:
             self.terminal.prepare(f"rm -rf ca && mv {self.home}/prod/ca ca")
-            self.operator.placeholders |= {"--ca DIR": "--ca ca", "--ca=DIR": "--ca=ca"}
+            self.operator.placeholders |= CA_DIRECTORY
+        else:
+            for placeholder in CA_DIRECTORY:
+                self.operator.placeholders.pop(placeholder, None)
 
     def kill(self, nodes: list[Node]) -> None:
         self.kill_in([self.directory(node) for node in nodes])
