@@ -212,7 +212,7 @@ def cheapest(runs: list[tuple[int, dict[str, Path]]]) -> tuple[int, dict[str, Pa
 
 def count(binary: str, rows: list[str], kept: Path | None) -> dict[tuple[str, str], list[float]]:
     """The counts for each request, by row and by `nodes` or `client`."""
-    results = {}
+    results: dict[tuple[str, str], list[float]] = {}
     with counted_cluster(binary) as (home, nodes):
         for row in rows:
             _, *runs = loads(binary, home, nodes, row)
