@@ -62,7 +62,8 @@ EVENTS = {
     "damage-file": Event(
         mishaps.damage_file, may_lose_a_disk, needs="scale", disturbs=True, needs_upgrade=True, spares=("one-node",)
     ),
-    "damage-memory": Event(mishaps.damage_memory, needs_upgrade=True),
+    # A node repairs its state at most three times a day.
+    "damage-memory": Event(mishaps.damage_memory, lambda life: life.memory_damages < 3, needs_upgrade=True),
     "lose-majority": Event(
         mishaps.lose_majority, lambda life: len(life.bed.voters()) > 1, "scale", disturbs=True, spares=("one-node",)
     ),

@@ -41,6 +41,7 @@ class Life:
         self.clients.declare("jobs", Kind.FILES)
         self.clients.declare("billing", Kind.COMPANY)
         self.upgrade_to = raftctl if previous else None
+        self.memory_damages = 0
         self.damaged_snapshots: dict[Path, bytes] = {}
         # Whether nodes of the previous release have run since the last audit, beside new ones.
         self.has_old_nodes = False

@@ -141,6 +141,7 @@ def damage_file(life: Life, random: Random) -> None:
 
 
 def damage_memory(life: Life, random: Random) -> None:
+    life.memory_damages += 1
     life.operator.settle()
     node = life.victim(random)
     life.impair([node])
