@@ -3,6 +3,7 @@
 use core::fmt::Write as _;
 use core::pin::pin;
 use core::time::Duration;
+use std::sync::LazyLock;
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 use hyper::body::Incoming;
@@ -34,13 +35,16 @@ const GRPC: HeaderValue = HeaderValue::from_static("application/grpc");
 const STATUS: HeaderName = HeaderName::from_static("grpc-status");
 const TEXT: HeaderName = HeaderName::from_static("grpc-message");
 
+/// Copying a map is faster than filling one.
+static OK: LazyLock<HeaderMap> = LazyLock::new(|| HeaderMap::from_iter([(STATUS, HeaderValue::from_static("0"))]));
+
 /// Whether this is a gRPC request.
 pub fn is_call(headers: &HeaderMap) -> bool {
     headers.get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"))
 }
 
 /// Answers a call. A failed call has only a status.
-pub async fn respond(connection: &Connection, head: &Parts, body: Incoming) -> Response<Body> {
+pub async fn respond(connection: &Connection, head: &mut Parts, body: Incoming) -> Response<Body> {
     let path = head.uri.path().trim_start_matches('/');
     let mut metered = connection.service.meter_call(path);
     let (tolerated, token) = (Tolerated::by_grpc(path, &head.headers), RetryToken::default());
@@ -50,7 +54,13 @@ pub async fn respond(connection: &Connection, head: &Parts, body: Incoming) -> R
     };
     end_call(metered, answer.as_ref().err());
     let mut response = match answer {
-        Ok(body) => Response::new(body),
+        Ok(body) => {
+            let mut response = Response::new(body);
+            // The request's map saves two allocations.
+            head.headers.clear();
+            core::mem::swap(response.headers_mut(), &mut head.headers);
+            response
+        }
         Err(failure) => {
             connection.service.meter.count_error(failure.code.word());
             let mut response = Response::new(Body::short(Bytes::new()));
@@ -136,7 +146,7 @@ async fn answer(
 /// The result of a call, as headers.
 pub fn status(failure: Option<&Failure>) -> HeaderMap {
     let Some(Failure { code, text }) = failure else {
-        return HeaderMap::from_iter([(STATUS, HeaderValue::from_static("0"))]);
+        return OK.clone();
     };
     let text = HeaderValue::try_from(escaped(text)).expect("what is escaped can be a header");
     HeaderMap::from_iter([(STATUS, HeaderValue::from(*code as u16)), (TEXT, text)])

@@ -285,10 +285,10 @@ fn respond(
         shared.service.principals.note_use(principal);
     }
     // hyper copies each call's future, so it must be small. It has the head only once, and boxes other requests.
-    let (head, body) = request.into_parts();
+    let (mut head, body) = request.into_parts();
     async move {
         let mut response = match grpc::is_call(&head.headers) {
-            true => grpc::respond(&shared, &head, body).await,
+            true => grpc::respond(&shared, &mut head, body).await,
             false => Box::pin(http::respond(&shared, Request::from_parts(head, body))).await,
         };
         response.body_mut().set_request(open);

@@ -155,7 +155,7 @@ pub fn stamp_bytes(elapsed_ms: u64) -> usize {
 
 /// The time stamp in a payload that has nothing else.
 pub fn decode_stamp(payload: &[u8]) -> Result<u64, EntryError> {
-    Ok(decode_fields(CommandFields::default(), payload)?.elapsed_ms)
+    Ok(decode_fields(payload)?.elapsed_ms)
 }
 
 /// Key and value, if `payload` is a put with neither session nor time stamp, as most entries are. This is faster than
@@ -290,7 +290,7 @@ pub fn append_user(name: &str, out: &mut BytesMut) {
 
 /// The user of the etcd API who makes a write, if it names one. Writes of other clients never do.
 pub fn user_of(payload: &[u8]) -> Option<&str> {
-    let fields = decode_fields(CommandFields::default(), payload).ok()?;
+    let fields = decode_fields(payload).ok()?;
     core::str::from_utf8(fields.user?).ok()
 }
 
@@ -322,8 +322,8 @@ pub fn decode_command(payload: &[u8]) -> Result<LoggedWrite<'_>, EntryError> {
     }
 }
 
-fn decode_rest<'a>(fields: CommandFields<'a>, rest: &'a [u8]) -> Result<LoggedWrite<'a>, EntryError> {
-    let fields = decode_fields(fields, rest)?;
+fn decode_rest<'a>(mut fields: CommandFields<'a>, rest: &'a [u8]) -> Result<LoggedWrite<'a>, EntryError> {
+    fields.take_all(rest)?;
     let session = if fields.session.is_empty() { None } else { Some(fields.session_tag()?) };
     let elapsed_ms = fields.elapsed_ms;
     let update = match (OperationCode::try_from(fields.operation), fields.transaction, fields.request) {
@@ -363,11 +363,9 @@ fn operation<'a>(fields: &CommandFields<'a>) -> Result<OperationRef<'a>, EntryEr
     })
 }
 
-/// Decodes fields in addition to those that are known already.
-fn decode_fields<'a>(mut fields: CommandFields<'a>, mut rest: &'a [u8]) -> Result<CommandFields<'a>, EntryError> {
-    while !rest.is_empty() {
-        fields.take_one(&mut rest)?;
-    }
+fn decode_fields(payload: &[u8]) -> Result<CommandFields<'_>, EntryError> {
+    let mut fields = CommandFields::default();
+    fields.take_all(payload)?;
     Ok(fields)
 }
 
@@ -459,17 +457,26 @@ fn nonzero(number: u64) -> Option<u64> {
 
 fn put_number(field: u8, number: Option<u64>, out: &mut BytesMut) {
     if let Some(number) = number {
-        out.put_u8(field << 3 | VARINT);
-        encode_varint(number, out);
+        put_key_and_number(field << 3 | VARINT, number, out);
     }
 }
 
 fn put_bytes(field: u8, bytes: Option<&[u8]>, out: &mut BytesMut) {
     if let Some(bytes) = bytes {
-        out.put_u8(field << 3 | LENGTH_DELIMITED);
-        encode_varint(bytes.len() as u64, out);
-        out.put_slice(bytes);
+        put_key_and_number(field << 3 | LENGTH_DELIMITED, bytes.len() as u64, out);
+        out.extend_from_slice(bytes);
     }
+}
+
+/// `prost` would check the capacity of `out` for each byte.
+fn put_key_and_number(key: u8, mut number: u64, out: &mut BytesMut) {
+    let (mut bytes, mut last) = ([key; 1 + VARINT_BYTES_MAX], 1);
+    while number >= 0x80 {
+        bytes[last] = number as u8 | 0x80;
+        (number, last) = (number >> 7, last + 1);
+    }
+    bytes[last] = number as u8;
+    out.extend_from_slice(&bytes[..=last]);
 }
 
 impl<'a> CommandFields<'a> {
@@ -502,6 +509,14 @@ impl<'a> CommandFields<'a> {
             .ok_or_else(|| EntryError::Malformed("a session awaits no more writes than it has numbered".to_owned()))?;
         let session = SessionId(u128::from_le_bytes(id));
         Ok(SessionTag { session, serial: self.serial, awaited_from, opened_ms: self.opened_ms })
+    }
+
+    /// Decodes fields in addition to those that are known already.
+    fn take_all(&mut self, mut rest: &'a [u8]) -> Result<(), FieldError> {
+        while !rest.is_empty() {
+            self.take_one(&mut rest)?;
+        }
+        Ok(())
     }
 
     fn take_one(&mut self, rest: &mut &'a [u8]) -> Result<(), FieldError> {

@@ -3,7 +3,7 @@
 use bytes::{BufMut, BytesMut};
 use prost::encoding::encode_varint;
 
-use super::{CommandFields, EntryError, decode_fields, usual_put};
+use super::{EntryError, decode_fields, usual_put};
 use crate::state_machine::Prefixes;
 
 /// Protobuf keys of the byte strings with the numbers 40 and 41.
@@ -22,12 +22,12 @@ pub fn append_prefixes(prefixes: &Prefixes, out: &mut BytesMut) {
 
 /// The author of a command; none if it was written before entry version 14.
 pub fn author_of(payload: &[u8]) -> Option<&str> {
-    core::str::from_utf8(decode_fields(CommandFields::default(), payload).ok()?.author?).ok()
+    core::str::from_utf8(decode_fields(payload).ok()?.author?).ok()
 }
 
 /// What `append_prefixes` has appended.
 pub fn prefixes_of(payload: &[u8]) -> Option<Prefixes> {
-    decode_fields(CommandFields::default(), payload).ok()?.prefixes()
+    decode_fields(payload).ok()?.prefixes()
 }
 
 /// Whether a command already has one of these fields.
@@ -38,7 +38,7 @@ pub fn prefixes_of(payload: &[u8]) -> Option<Prefixes> {
 pub fn has_author(payload: &[u8]) -> Result<bool, EntryError> {
     match usual_put(payload).map_or(payload, |(_, _, rest)| rest) {
         [] => Ok(false),
-        rest => decode_fields(CommandFields::default(), rest).map(|fields| fields.author.or(fields.prefixes).is_some()),
+        rest => decode_fields(rest).map(|fields| fields.author.or(fields.prefixes).is_some()),
     }
 }
 

@@ -9,7 +9,7 @@ use super::decision::DecisionMessage;
 use super::user_change::UserChangeMessage;
 use super::{
     CALL_PREFIX, CommandFields, EntryError, LENGTH_DELIMITED, OperationCode, SESSION_TAG_BYTES_MAX, VARINT_BYTES_MAX,
-    malformed, put_bytes, put_number, take_bytes,
+    malformed, put_bytes, put_key_and_number, put_number, take_bytes,
 };
 use crate::codec::convert::{Convert, convert};
 use crate::codec::messages::{message, one_of};
@@ -47,8 +47,7 @@ fn encode_put(Put { key, value, lease, wants_previous }: &Put, out: &mut BytesMu
     out.put_slice(&CALL_PREFIX);
     encode_varint(as_field(lengths[0]) as u64, out);
     for (field, length) in AROUND_PUT.into_iter().zip(lengths) {
-        out.put_u8(field);
-        encode_varint(length as u64, out);
+        put_key_and_number(field, length as u64, out);
     }
     put_bytes(1, Some(key), out);
     put_bytes(2, value.as_deref(), out);
@@ -59,9 +58,9 @@ fn encode_put(Put { key, value, lease, wants_previous }: &Put, out: &mut BytesMu
 /// The put in a request that `encode_put` has written, if it has a key and a value. None for anything else, which may
 /// still be valid.
 fn usual_put(mut rest: &[u8]) -> Option<Put> {
-    #[inline]
+    #[inline(always)]
     fn take_field<'a>(field: u8, rest: &mut &'a [u8]) -> Option<&'a [u8]> {
-        *rest = rest.strip_prefix(&[field])?;
+        rest.split_off_first().filter(|key| **key == field)?;
         take_bytes(rest).ok()
     }
     for field in AROUND_PUT {

@@ -65,7 +65,7 @@ fn encode_step(step: &Step) -> Vec<u8> {
 }
 
 fn decode_step(bytes: &[u8]) -> Result<Step, EntryError> {
-    let fields = decode_fields(CommandFields::default(), bytes)?;
+    let fields = decode_fields(bytes)?;
     if fields.operation == OperationCode::Get as i32 {
         return Ok(Step::Get { key: fields.key.to_vec() });
     }
