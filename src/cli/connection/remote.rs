@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::future::Future;
 use std::io::ErrorKind;
 use std::path::Path;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::time::{Duration, Instant};
 
 use raftctl_admin::errors::{
@@ -143,12 +143,18 @@ pub async fn with_client<T>(
     work: impl AsyncFnOnce(&mut Client) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
     let mut client = open(context, node).await?;
-    let result = tokio::select! {
-        result = work(&mut client) => result,
-        never = note_nodes_down(context) => match never {},
-    };
+    let mut result = None;
+    finish_or_explain(context, pin!(async { result = Some(work(&mut client).await) })).await;
     client.close().await;
-    result
+    result.expect("the work has ended")
+}
+
+/// Not generic, because otherwise `select!` would be compiled again for each command.
+async fn finish_or_explain(context: &Context, work: Pin<&mut dyn Future<Output = ()>>) {
+    tokio::select! {
+        () = work => {}
+        never = note_nodes_down(context) => match never {},
+    }
 }
 
 /// Says once why a request takes long, if half of the nodes on this machine are down. The request goes on, because
