@@ -14,6 +14,8 @@ FEATURES = {"passwords": 0.35, "external-ca": 0.3, "program": 0.3, "large": 0.1}
 TRAITS = [*SHAPES, *FEATURES]
 # No seed draws this feature. It is the control for power cuts.
 NO_SYNCS = "no-syncs"
+# Nor this one. It gives the soak a memory limit without the data of a large cluster.
+LIMITED = "limited"
 
 
 def draw(seed: int, lacks: frozenset[str]) -> list[str]:

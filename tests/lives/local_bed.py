@@ -10,6 +10,7 @@ from pathlib import Path
 from random import Random
 
 import ballast
+import kinds
 from bed import Bed, Node
 from builds import BUILT, PROGRAMS
 from disks import Disk
@@ -41,8 +42,10 @@ class LocalBed(Bed):
         self.disk = Disk(self.terminal, "disk")
         self.home = Path(self.terminal.environment["RAFTCTL_HOME"])
         self.groups: dict[Path, Group] = {}
+        self.is_limited = "large" in kind or kinds.LIMITED in kind
         if "large" in kind:
             self.settings["storage"] = {}
+        if self.is_limited:
             self.terminal.environment["LD_PRELOAD"] += f" {BUILT / 'join_group.so'}"
             self.terminal.environment["NODE_GROUPS"] = str(Path("groups").absolute())
         if "program" in kind:
@@ -68,9 +71,9 @@ class LocalBed(Bed):
     def prepare(self) -> None:
         """Writes the cluster file, and sets the memory limits of new nodes."""
         self.write_file([self.describe(node) for node in self.nodes])
-        mib = documented_mib(ballast.KEYS, ballast.KEY_BYTES + ballast.VALUE_BYTES)
+        mib = documented_mib(ballast.KEYS if "large" in self.kind else 0, ballast.KEY_BYTES + ballast.VALUE_BYTES)
         for directory in map(self.directory, self.nodes):
-            if "large" in self.kind and directory not in self.groups:
+            if self.is_limited and directory not in self.groups:
                 name = f"raftctl-{Path.cwd().name}-{len(self.groups)}"
                 self.groups[directory] = Group(name, mib + PROGRAM_MIB * ("program" in self.kind))
                 link = Path(f"groups{directory}")

@@ -137,7 +137,7 @@ def run_control(options: argparse.Namespace) -> bool:
 
 def run_soak(options: argparse.Namespace) -> bool:
     print(f"the samples grow in {options.out}/{options.seed}-*/samples.csv", flush=True)
-    order = Order("local", options.seed, options.raftctl, kind=["three"], soak_minutes=options.minutes)
+    order = Order("local", options.seed, options.raftctl, kind=["three", kinds.LIMITED], soak_minutes=options.minutes)
     result, directory = search.run(order, options.out)
     if result.rule:
         print(f"{result.rule}: {result.detail}\nsee {directory}/transcript.txt")
