@@ -36,9 +36,14 @@ ROWS = [
 COUNTS = ["instructions", "allocations", "system calls", "clock readings"]
 KEYS = 1_000
 # Requests of a run that grows the buffers, and then of short and long runs in turn.
-REQUESTS = [2_000, 1_000, 5_000, 1_000, 5_000]
+REQUESTS = [2_000, 1_000, 9_000, 1_000, 9_000]
 # These follow the clock and not the requests, so callgrind's slowness would inflate them.
 PERIODIC = ["MemoryLimits::look", "::node_facts", "::complete_status"]
+# A client opens a varying number of spare connections, and each handshake costs as much as a hundred requests.
+HANDSHAKES = [
+    f"::Expect{message} as *::handle"
+    for message in ["ClientHello", "ServerHello", "Certificate", "CertificateVerify", "Finished"]
+]
 
 # Heartbeats and self-checks follow the clock, so they must be rare. A short history is full after the first load.
 CLUSTER = """
@@ -135,7 +140,7 @@ def call_etcd(connections: list[EtcdConnection], in_flight: int, requests: int) 
 
 def callgrind(home: Path) -> list[str]:
     options = "-q --tool=callgrind --trace-children=yes --collect-systime=yes --compress-strings=no"
-    skipped = [*(f"--toggle-collect=*{function}" for function in PERIODIC), "--collect-atstart=yes"]
+    skipped = [*(f"--toggle-collect=*{function}" for function in PERIODIC + HANDSHAKES), "--collect-atstart=yes"]
     return ["valgrind", *options.split(), *skipped, f"--callgrind-out-file={home}/profile.%p"]
 
 
