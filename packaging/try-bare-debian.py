@@ -42,11 +42,16 @@ ENVIRONMENT = {
 }
 # As in a container, the system is the root of its mount namespace, and process 1 reaps killed nodes.
 ENTER = """
-    mount --bind "$0" "$0" && cd "$0"
-    mount -t proc proc proc && mount --rbind /sys sys && mount --rbind /dev dev && mount -t tmpfs tmpfs dev/shm
-    pivot_root . mnt && umount --lazy /mnt
-    cd "$1" && shift
-    "$@"
+    mount --bind "$0" "$0"
+    cd "$0"
+    mount -t proc proc proc
+    mount --rbind /sys sys
+    mount --rbind /dev dev
+    mount -t tmpfs tmpfs dev/shm
+    PATH=$PATH:/usr/sbin:/sbin pivot_root . mnt
+    umount --lazy /mnt
+    cd "$1"
+    "${@:2}"
     exit
 """
 
