@@ -1,6 +1,7 @@
 //! The commands of the manual, typed one after the other as a reader does: with a pause before each, in which a leader
 //! that is cut off gives up, and leases go on.
 
+use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::time::Duration;
@@ -12,6 +13,20 @@ const TYPING: Duration = Duration::from_millis(1200);
 
 /// Directories of a checkout that the commands name.
 const FOLDERS: [&str; 2] = ["clusters", "examples"];
+
+/// As much of pytest as the manual's fixture needs. `python3 -m pytest` finds it in the current directory.
+const PYTEST: &str = r#"
+import contextlib
+
+def fixture(scope):
+    return contextlib.contextmanager
+
+if __name__ == "__main__":
+    import conftest, test_shop
+    with conftest.cluster() as name:
+        test_shop.test_stock(name)
+    print("1 passed")
+"#;
 
 /// A reader in a directory with the files of a checkout.
 fn reader(home: &Home) -> Reader {
@@ -141,4 +156,17 @@ fn a_program_runs_on_all_nodes_as_its_page_shows() {
     if has_program("python3") {
         follow("docs/develop/programs.md", &["# Your own program, replicated"]);
     }
+}
+
+#[test]
+fn temporary_clusters_serve_tests_as_their_page_shows() {
+    if !["bash", "python3", "etcdctl"].into_iter().all(has_program) {
+        return;
+    }
+    let home = Home::new();
+    // Each command has its own cluster, so pauses between them would change nothing.
+    let mut reader = home.reader();
+    fs::write(home.0.path().join(".work/pytest.py"), PYTEST).expect("the folder can be written");
+    let headings = ["## Run a test", "## Connect", "## A fixture", "## Use a cluster file", "## Run jobs", "## Keep"];
+    reader.follow("docs/develop/clusters-for-tests.md", &headings);
 }
