@@ -38,6 +38,7 @@ window.TOPICS = {
   "operate/reboot": "maintenance, patch, kernel, rolling restart",
   "operate/kubernetes": "crashloopbackoff, pod pending/stuck, pvc, bigger/expand volume",
   "operate/inspect-logs": "wal, dump log",
+  "operate/erase-a-secret": "scrub, redact, gdpr, erase secret/password",
   "emergencies/troubleshooting": `not working/start/connect/write, etcdserver, no leader/space, disk full, oom,
     deadline exceeded, connection refused, permission denied, x509, writes/reads/cluster slow/fail, flapping,
     leader keeps changing`,
