@@ -2,5 +2,6 @@
 
 mod examples;
 mod guides;
+mod logs;
 pub mod manual;
 mod move_from_etcd;
