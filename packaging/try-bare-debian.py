@@ -85,7 +85,7 @@ def create(system: Path) -> None:
     shutil.copy(required("rustup"), programs)
     for name in ["cargo", "cargo-clippy", "cargo-fmt", "clippy-driver", "rustc", "rustdoc", "rustfmt"]:
         (programs / name).symlink_to("rustup")
-    if not inside(system, "useradd user && chown -R user: /home/user /usr/local/cargo"):
+    if not inside(system, "useradd user"):
         sys.exit("cannot add a user")
     (system / "created").touch()
 
@@ -96,7 +96,7 @@ def check_out(system: Path) -> None:
     git = ["git", "-c", f"safe.directory={checkout}", "-C", str(checkout)]
     for words in [["init", "-q"], ["fetch", "-q", str(ROOT), "HEAD"], ["checkout", "-qf", "--detach", "FETCH_HEAD"]]:
         subprocess.run([*git, *words], check=True)
-    if not inside(system, "find . -path ./target -prune -o -exec chown -h user: {} +"):
+    if not inside(system, "chown -R user: /home/user /usr/local/cargo"):
         sys.exit("cannot give the checkout to the user")
 
 
