@@ -7,7 +7,8 @@ use std::process::Command;
 use crate::common::{Bed, Home, Reader, free_address, wait_until};
 use crate::hosts::machines::BINARY;
 
-pub const PAGE: &str = "docs/emergencies/stolen-machine.md";
+const OVER_SSH: &str = "docs/emergencies/stolen-over-ssh.md";
+pub const BY_HAND: &str = "docs/emergencies/stolen-by-hand.md";
 
 /// The identities in the reader's directory `stolen`, which is a copy of a voter's directory.
 const IDENTITIES: [&str; 2] = ["stolen/identity", "stolen/admin"];
@@ -61,7 +62,7 @@ fn three_hosts() -> Option<(Bed, Reader)> {
     Some((bed, reader))
 }
 
-fn steal_n3(bed: &Bed, reader: &mut Reader, directory: &str) {
+pub fn steal_n3(bed: &Bed, reader: &mut Reader, directory: &str) {
     reader.ok("mkdir -p stolen");
     wait_until("n3 has the CA key", || reader.run(&format!("ssh n3 test -e {directory}/identity/ca-key.pem")).1 == 0);
     reader.ok(&format!("scp -r n3:{directory}/identity stolen/"));
@@ -78,7 +79,7 @@ fn a_stolen_host_is_locked_out() {
     reader.ok("raftctl cluster up prod.yaml && raftctl submit put colour green --cluster prod");
     steal_n3(&bed, &mut reader, "/var/lib/raftctl/prod");
     reader.ok("raftctl config set 'clients.app={role: client}' --cluster prod");
-    reader.follow(PAGE, &["## 2.", "## 3.", "## 4.", "## 7."]);
+    reader.follow(OVER_SSH, &["## 1.", "## 2.", "## 3.", "## 6."]);
     for endpoint in ["10.0.0.1:7101", "10.0.0.2:7101"] {
         assert_copy_is_refused(&mut reader, endpoint);
     }
@@ -102,10 +103,10 @@ fn a_stolen_machine_with_the_shared_secret_is_locked_out() {
     reader.follow("docs/deploy/shared-secret.md", &["## 3."]);
     steal_n3(&bed, &mut reader, "/srv/raft");
     reader.ok("cp secret stolen/");
-    reader.replacements.push(("$ raftctl cert show --cluster prod".into(), "$ ssh n1 raftctl cert show".into()));
+    reader.ok("ssh n1 raftctl config set clients.app.role=client");
     let fingerprint = "ssh n1 raftctl cert show 2>&1 | grep 'fingerprint of the shared secret on n1'";
     let stolen = reader.ok(fingerprint);
-    reader.follow(PAGE, &["### On machines", "## 3."]);
+    reader.follow(BY_HAND, &["### With a shared secret", "## 2.", "## 3.", "## 6."]);
     assert_ne!(reader.ok(fingerprint), stolen);
     for (name, endpoint) in [("n1", "10.0.0.1:7101"), ("n2", "10.0.0.2:7101")] {
         assert_copy_is_refused(&mut reader, endpoint);
@@ -169,8 +170,8 @@ fn the_stolen_backup_key_reads_no_write_after_the_response() {
         ("openssl rand -hex 32".into(), "printf '%064d' 2".into()),
     ];
     reader.ok("sed -i 's/store-1$/store-2/; s/backup.key/backup-2.key/' prod.yaml");
-    reader.follow(PAGE, &["## 5."]);
-    reader.ok("raftctl put password hunter2");
+    reader.follow(OVER_SSH, &["## 4."]);
+    reader.ok("raftctl put colour green && raftctl put password hunter2");
     wait_until("the new archive has the write", || {
         reader.run("raftctl snapshot show ./store-2 --key-file backup-2.key --items").0.concat().contains("hunter2")
     });
@@ -179,4 +180,7 @@ fn the_stolen_backup_key_reads_no_write_after_the_response() {
     assert!(
         !reader.run("raftctl snapshot show ./store-1 --key-file backup.key --items").0.concat().contains("hunter2")
     );
+    reader.replacements =
+        vec![("s3://backups/raftctl".into(), "./store-2".into()), ("backup.key".into(), "backup-2.key".into())];
+    reader.follow("docs/emergencies/restore-a-backup.md", &["## Rehearse"]);
 }

@@ -1,13 +1,16 @@
 //! The images and the generated Compose file under a real Docker engine.
 
 use super::writer::Writer;
-use super::{PROJECT, keep_leader, released_image, start};
-use crate::access::theft::{
-    self, assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters,
+use super::{
+    PROJECT, RECOVERY, add_backup, begin_new_archive, go_back_to_an_earlier_moment, keep_leader, released_image, start,
 };
-use crate::common::{Bed, Reader, wait_until};
+use crate::access::theft::{assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters};
+use crate::common::{Bed, Reader, wait_for, wait_until};
+use crate::durability::crashing_entry::{self, append_to_equal_logs};
 
 const DEPLOY: &str = "docs/deploy/compose.md";
+const RESTORE: &str = "docs/emergencies/restore-with-compose.md";
+const THEFT: &str = "docs/emergencies/stolen-with-compose.md";
 const RAFTCTL: &str = "docker exec demo-n1-1 raftctl";
 
 fn generate() -> Option<(Bed, Reader)> {
@@ -18,11 +21,10 @@ fn generate() -> Option<(Bed, Reader)> {
     Some((bed, reader))
 }
 
-fn deploy() -> Option<(Bed, Reader)> {
-    let (bed, mut reader) = generate()?;
+fn start_with_application(reader: &mut Reader) {
     reader.follow(DEPLOY, &["## 2."]);
-    wait_for_three_voters(&mut reader, RAFTCTL);
-    Some((bed, reader))
+    wait_for_three_voters(reader, RAFTCTL);
+    reader.follow(DEPLOY, &["## 3."]);
 }
 
 fn endpoint(reader: &mut Reader, node: &str) -> String {
@@ -54,32 +56,72 @@ fn containers_lose_no_write_while_they_are_upgraded_replaced_and_restarted() {
 
 #[test]
 #[ignore = "thorough"]
-fn a_stolen_copy_of_a_volume_is_locked_out() {
-    let Some((_bed, mut reader)) = deploy() else { return };
+fn a_stolen_copy_of_a_volume_is_locked_out_and_the_new_archive_is_restored() {
+    let Some((bed, mut reader)) = generate() else { return };
+    let Some(_store) = add_backup(&bed, &mut reader, 8343) else { return };
+    reader.ok("raftctl generate compose raftctl.yaml --out . --force");
+    start_with_application(&mut reader);
     reader.ok("mkdir stolen && docker cp demo-n1-1:/data/node/identity stolen/ && docker cp demo-n1-1:/etc/raftctl/secret stolen/");
     let second = endpoint(&mut reader, "n2");
     assert_copy_has_access(&mut reader, &second);
     keep_leader(&mut reader, RAFTCTL);
-    reader.follow(theft::PAGE, &["### With Docker Compose"]);
+    reader.follow(THEFT, &["## 1.", "## 2.", "## 3."]);
     for node in ["n2", "n3"] {
         let endpoint = endpoint(&mut reader, node);
         assert_copy_is_refused(&mut reader, &endpoint);
         assert_cannot_join(&mut reader, "demo", "n1", &format!("{node}={endpoint}"), "another secret");
         wait_for_three_voters(&mut reader, &format!("docker exec demo-{node}-1 raftctl"));
     }
+    begin_new_archive(&mut reader, THEFT, RAFTCTL);
+    reader.follow(THEFT, &["## 6."]);
+
+    go_back_to_an_earlier_moment(&mut reader, RESTORE, RAFTCTL);
+    reader.ok("docker compose down --volumes && echo '  restore: auto' >>raftctl.yaml");
+    reader.follow(RESTORE, &["## Restore the newest state"]);
+    wait_for_three_voters(&mut reader, RAFTCTL);
 }
 
 #[test]
 #[ignore = "thorough"]
-fn containers_are_recovered_from_one_surviving_volume() {
-    let Some((_bed, mut reader)) = deploy() else { return };
+fn containers_are_recovered_from_one_surviving_volume_and_from_a_crashing_entry() {
+    let Some((bed, mut reader)) = generate() else { return };
+    start_with_application(&mut reader);
     reader.ok("docker compose exec n3 raftctl get colour --node n3");
-    reader
-        .ok("docker rm --force demo-n1-1 demo-n2-1 && docker volume rm demo_n1 demo_n2 && docker compose up --detach");
+    reader.ok("docker rm --force demo-n1-1 demo-n2-1 demo-app-identity-1 && docker volume rm demo_n1 demo_n2");
+    reader.ok("docker compose up --detach n1 n2");
     wait_until("n1 waits", || reader.run(&format!("sleep 1; {RAFTCTL} status")).0.concat().contains("no leader"));
-    reader.follow("docs/emergencies/restore-a-backup.md", &["## Restore a file or a volume"]);
+    reader.follow(RECOVERY, &["## With Docker Compose"]);
     wait_for_three_voters(&mut reader, RAFTCTL);
     wait_until("the survivor has an admin", || reader.run("docker exec demo-n3-1 raftctl token create").1 == 0);
+
+    let (index, node) = crash_all_nodes(&bed, &mut reader);
+    reader.replacements = vec![("1204".into(), index), (" n1 ".into(), format!(" {node} "))];
+    reader.follow(crashing_entry::PAGE, &["## With Docker Compose"]);
+    reader.replacements.clear();
+    reader.follow(RESTORE, &["## Restore a backup file"]);
+    wait_for_three_voters(&mut reader, "docker exec demo2-n1-1 raftctl");
+    reader.ok("docker volume inspect demo_n1 demo_n2 demo_n3");
+}
+
+/// Returns the index of the fatal entry, and a node whose container has stopped restarting it.
+fn crash_all_nodes(bed: &Bed, reader: &mut Reader) -> (String, &'static str) {
+    let nodes = ["n1", "n2", "n3"];
+    let volumes = bed.directory().join("root/var/lib/docker/volumes");
+    let directories = nodes.map(|node| volumes.join(format!("demo_{node}/_data/node")));
+    let index = wait_for("the nodes end with equal logs", || {
+        wait_for_three_voters(reader, RAFTCTL);
+        reader.ok("docker compose kill");
+        let index = append_to_equal_logs(&directories);
+        for directory in &directories {
+            reader.ok(&format!("chown -R --reference='{0}' '{0}'", directory.display()));
+        }
+        reader.ok("docker compose start n1 n2 n3");
+        index
+    });
+    let node = wait_for("a container waits", || {
+        nodes.into_iter().find(|node| reader.ok(&format!("docker compose logs {node}")).contains("the container waits"))
+    });
+    (index, node)
 }
 
 /// Builds the last stage of the Dockerfile. Nothing can be pulled, so its base image is made of this machine's files.

@@ -3,16 +3,19 @@
 use std::time::{Duration, Instant};
 
 use super::writer::Writer;
-use super::{PROJECT, RECOVERY, image, keep_leader, released_image, start};
-use crate::access::theft::{
-    self, assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters,
+use super::{
+    PROJECT, RECOVERY, add_backup, begin_new_archive, go_back_to_an_earlier_moment, image, keep_leader, released_image,
+    start,
 };
+use crate::access::theft::{assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters};
 use crate::common::{Bed, Reader, released_binary, wait_for, wait_until};
 
 mod from_git;
 
 const DEPLOY: &str = "docs/deploy/kubernetes.md";
 const OPERATE: &str = "docs/operate/kubernetes.md";
+const RESTORE: &str = "docs/emergencies/restore-on-kubernetes.md";
+const THEFT: &str = "docs/emergencies/stolen-on-kubernetes.md";
 const RAFTCTL: &str = "kubectl exec demo-0 -- raftctl";
 
 fn start_with_image() -> Option<(Bed, Reader)> {
@@ -116,8 +119,13 @@ fn wait_for_upgraded_pods(reader: &mut Reader, count: usize) {
 
 #[test]
 #[ignore = "thorough"]
-fn a_stolen_volume_is_locked_out_and_no_pod_joins_beyond_the_replicas() {
-    let Some((bed, mut reader)) = deploy() else { return };
+fn a_stolen_volume_is_locked_out_no_pod_joins_beyond_the_replicas_and_the_new_archive_is_restored() {
+    let Some((bed, mut reader)) = start_with_image() else { return };
+    reader.follow(DEPLOY, &["## 1."]);
+    let Some(_store) = add_backup(&bed, &mut reader, 8353) else { return };
+    reader.ok("kubectl create secret generic demo-backup --from-file=backup-key=backup.key --from-file=backup-credentials=credentials");
+    reader.follow(DEPLOY, &["## 2."]);
+    check_deployment(&bed, &mut reader);
     let volume = volume(&bed, &mut reader, "demo-2");
     wait_until("demo-2 has the CA key", || reader.run(&format!("test -e {volume}/node/identity/ca-key.pem")).1 == 0);
     reader.ok(&format!("mkdir stolen && cp -r {volume}/node/identity stolen/"));
@@ -129,7 +137,7 @@ fn a_stolen_volume_is_locked_out_and_no_pod_joins_beyond_the_replicas() {
 
     keep_leader(&mut reader, RAFTCTL);
     let read_ca = r"kubectl get secret demo-app-identity -o jsonpath='{.data.ca\.pem}' | base64 -d";
-    reader.follow(theft::PAGE, &["### On Kubernetes"]);
+    reader.follow(THEFT, &["## 1.", "## 2."]);
     wait_until("the application's Secret has only the new CA", || {
         reader.run(&format!("{RAFTCTL} cert show --pem")) == reader.run(read_ca)
     });
@@ -139,11 +147,20 @@ fn a_stolen_volume_is_locked_out_and_no_pod_joins_beyond_the_replicas() {
         assert_cannot_join(&mut reader, "demo", "demo-3", &format!("{pod}={endpoint}"), "another secret");
         wait_for_three_voters(&mut reader, &format!("kubectl exec {pod} -- raftctl"));
     }
+    reader.follow(DEPLOY, &["## 4."]);
+    begin_new_archive(&mut reader, THEFT, RAFTCTL);
+    reader.follow(THEFT, &["## 6."]);
+
+    go_back_to_an_earlier_moment(&mut reader, RESTORE, RAFTCTL);
+    wait_for_three_voters(&mut reader, RAFTCTL);
+    reader.ok("kubectl delete statefulset demo --cascade=foreground && kubectl delete pvc --all && echo '  restore: auto' >>raftctl.yaml");
+    reader.follow(RESTORE, &["## Restore the newest state"]);
+    wait_for_three_voters(&mut reader, RAFTCTL);
 }
 
 #[test]
 #[ignore = "thorough"]
-fn pods_are_recovered_from_one_surviving_volume() {
+fn pods_are_recovered_from_one_surviving_volume_and_from_a_file() {
     let Some((bed, mut reader)) = deploy() else { return };
     reader.follow(DEPLOY, &["## 4."]);
     reader.ok("kubectl exec demo-2 -- raftctl get colour --node demo-2");
@@ -157,8 +174,13 @@ fn pods_are_recovered_from_one_surviving_volume() {
     });
     reader.replacements.push(("demo-2.3fa85f64.2.15".into(), plan));
     reader.follow(RECOVERY, &["## On Kubernetes"]);
-    assert_eq!(reader.ok("kubectl exec app -- raftctl get colour --timeout 60s"), "green");
     wait_for_three_voters(&mut reader, RAFTCTL);
+    assert_role_suffices(&bed);
+
+    reader.ok(&format!("{RAFTCTL} snapshot save - >backup.snap && sed -i s/client.default/client.demo2/ app.yaml"));
+    reader.follow(RESTORE, &["## Restore a backup file"]);
+    wait_for_three_voters(&mut reader, "kubectl exec -n demo2 demo-0 -- raftctl");
+    reader.ok("kubectl get pvc data-demo-0 data-demo-1 data-demo-2");
     assert_role_suffices(&bed);
 }
 

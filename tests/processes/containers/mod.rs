@@ -5,6 +5,7 @@ use std::process::Command;
 
 use crate::common::{Bed, Reader, has_program, is_given, wait_until};
 use crate::hosts::machines::BINARY;
+use crate::hosts::over_ssh::archive::{Store, WEED};
 
 mod docker;
 mod kubernetes;
@@ -51,4 +52,51 @@ fn released_image(tag: &str) -> String {
 fn keep_leader(reader: &mut Reader, raftctl: &str) {
     let set = format!("{raftctl} config set raft.election_timeout=3s");
     wait_until("the election timeout is longer", || reader.run(&set).1 == 0);
+}
+
+/// Starts a store on the bed, and adds a continuous backup to `raftctl.yaml`. Each test has its own `port`.
+fn add_backup(bed: &Bed, reader: &mut Reader, port: u16) -> Option<Store> {
+    let store =
+        is_given(Path::new(WEED).exists(), "SeaweedFS is not installed").then(|| Store::on(bed, "10.9.0.1", port))?;
+    let endpoint = format!("endpoint=http://10.9.0.1:{port}");
+    reader.ok(&format!(
+        r#"export AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=sesame STORE='{endpoint}' && openssl rand -hex 32 >backup.key &&
+        printf 'backup:\n  to: s3://backups/demo?%s\n  key_file: backup.key\n' "$STORE&credentials=$PWD/credentials" >>raftctl.yaml"#
+    ));
+    reader.replacements.push(("region=eu-central-1".into(), endpoint));
+    Some(store)
+}
+
+/// Follows step 4 of a page about a theft, and checks that only the new key reads later writes.
+fn begin_new_archive(reader: &mut Reader, page: &str, raftctl: &str) {
+    reader.ok("sed -i 's|backups/demo?|backups/demo-2?|; s|backup.key|backup-2.key|' raftctl.yaml");
+    reader.follow(page, &["## 4."]);
+    write_to_new_archive(reader, raftctl, "password hunter2");
+    let mut show = |folder: &str| {
+        reader
+            .run(&format!(r#"raftctl snapshot show "s3://backups/{folder}?$STORE" --key-file backup.key --items"#))
+            .0
+            .concat()
+    };
+    assert!(show("demo-2").contains("E0444"));
+    let old = show("demo");
+    assert!(old.contains("green") && !old.contains("hunter2"), "{old}");
+    reader.replacements.extend([("demo?".into(), "demo-2?".into()), ("backup.key".into(), "backup-2.key".into())]);
+}
+
+/// Writes `KEY VALUE`, and waits until the archive from `begin_new_archive` has it.
+fn write_to_new_archive(reader: &mut Reader, raftctl: &str, item: &str) {
+    reader.ok(&format!("{raftctl} put {item} --timeout 60s"));
+    let show = r#"raftctl snapshot show "s3://backups/demo-2?$STORE" --key-file backup-2.key --items"#;
+    let (_, value) = item.split_once(' ').unwrap();
+    wait_until("the archive has the write", || reader.run(show).0.concat().contains(value));
+}
+
+/// Overwrites `colour`, and follows the page back to the moment before. The page ends with reading the former value.
+fn go_back_to_an_earlier_moment(reader: &mut Reader, page: &str, raftctl: &str) {
+    reader.replacements.push(("14:02Z".into(), format!("{:.3}", jiff::Timestamp::now())));
+    write_to_new_archive(reader, raftctl, "colour mistaken");
+    reader.follow(page, &["## Go back to an earlier moment"]);
+    assert!(reader.ok("raftctl snapshot show present.snap --items").contains("mistaken"));
+    assert_eq!(reader.ok(&format!("{raftctl} get password")), "hunter2");
 }

@@ -1,6 +1,6 @@
 //! The way out when no node can apply an entry.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use bytes::BytesMut;
 use raftctl::codec::{Kind, WriteBatch, append_record};
@@ -10,6 +10,8 @@ use raftctl::storage::{Journal, JournalOptions, Recovered};
 
 use crate::access::sharing::assert_prints;
 use crate::common::{Home, wait_for, wait_until};
+
+pub const PAGE: &str = "docs/emergencies/crashing-entry.md";
 
 fn open(node: &Path) -> (Journal, Recovered) {
     let storage = NodeFile::read(node).unwrap().storage;
@@ -40,9 +42,19 @@ fn append_fatal_entry(mut journal: Journal, found: &Recovered, wall_ms: u64) {
     journal.close().unwrap();
 }
 
+/// If the logs of these stopped nodes are equal, appends a fatal entry to each, and returns its index.
+pub fn append_to_equal_logs(nodes: &[PathBuf]) -> Option<String> {
+    let logs: Vec<_> = nodes.iter().map(|node| open(node)).collect();
+    let end = |found: &Recovered| (found.last_check, found.hard_state.term);
+    let logs = logs.iter().all(|(_, found)| end(found) == end(&logs[0].1)).then_some(logs)?;
+    let index = logs[0].1.entries.last().next().to_string();
+    let wall_ms = raftctl::node::wall_ms();
+    logs.into_iter().for_each(|(journal, found)| append_fatal_entry(journal, &found, wall_ms));
+    Some(index)
+}
+
 /// Follows the guide until it has a copy of the directories, and then these sections.
 fn rehearse(nodes: usize, backup: &str, headings: &[&str]) {
-    const PAGE: &str = "docs/emergencies/crashing-entry.md";
     let home = Home::new();
     let reader = &mut home.reader();
     reader.ok(&format!(
@@ -53,16 +65,11 @@ fn rehearse(nodes: usize, backup: &str, headings: &[&str]) {
     if !backup.is_empty() {
         reader.ok("raftctl snapshot check prod.yaml");
     }
-    let logs = wait_for("the nodes end with equal logs", || {
+    let directories: Vec<_> = (1..=nodes).map(|number| home.0.path().join(format!("prod/nodes/n{number}"))).collect();
+    let index = wait_for("the nodes end with equal logs", || {
         reader.ok("raftctl cluster start --wait healthy && raftctl cluster kill $(ls $RAFTCTL_HOME/prod/nodes)");
-        let logs: Vec<_> =
-            (1..=nodes).map(|number| open(&home.0.path().join(format!("prod/nodes/n{number}")))).collect();
-        let end = |found: &Recovered| (found.last_check, found.hard_state.term);
-        logs.iter().all(|(_, found)| end(found) == end(&logs[0].1)).then_some(logs)
+        append_to_equal_logs(&directories)
     });
-    let index = logs[0].1.entries.last().next().to_string();
-    let wall_ms = raftctl::node::wall_ms();
-    logs.into_iter().for_each(|(journal, found)| append_fatal_entry(journal, &found, wall_ms));
     // Nothing announces the first crash, so this start may still succeed.
     reader.run("raftctl cluster start");
     wait_until("a node crashes", || home.run(&["status"]).stdout.contains("E0766"));
@@ -72,7 +79,9 @@ fn rehearse(nodes: usize, backup: &str, headings: &[&str]) {
     {
         reader.replacements.push((shown.to_owned(), own.to_owned()));
     }
-    reader.follow(PAGE, &["## 1.", "## 2."]);
+    // The section for SSH has the restore from an archive.
+    reader.replacements.push(("up prod.yaml".into(), "up -d prod.yaml".into()));
+    reader.follow(PAGE, &["### 1. Copy"]);
     for command in ["cluster start", "status", "cluster logs"] {
         assert_prints(reader, &format!("raftctl {command}"), &format!("has crashed while applying entry {index}"));
     }
@@ -83,11 +92,11 @@ fn rehearse(nodes: usize, backup: &str, headings: &[&str]) {
 #[test]
 #[ignore = "thorough"]
 fn the_guide_returns_to_the_state_in_the_directories() {
-    rehearse(3, "", &["### From a file", "### From the directories", "## 4."]);
+    rehearse(3, "", &["### 2. Restore the copies"]);
 }
 
 #[test]
 #[ignore = "thorough"]
 fn the_guide_returns_to_the_state_in_the_archive() {
-    rehearse(1, "backup: {to: $PWD/store, key_file: key}", &["### From the archive", "## 4."]);
+    rehearse(1, "backup: {to: $PWD/store, key_file: key}", &["### Restore a continuous backup"]);
 }

@@ -1,7 +1,7 @@
 //! Acknowledged writes survive kills, power cuts, and accidents with the files of a node.
 
 mod copies;
-mod crashing_entry;
+pub mod crashing_entry;
 mod losses;
 mod moved_files;
 mod permissions;

@@ -8,7 +8,9 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::machines::{BINARY, Machines, assert_has, install};
-use crate::common::{Pipe, Reader, wait_until};
+use crate::access::theft::{self, assert_copy_is_refused, steal_n3};
+use crate::common::{Pipe, Reader, wait_for, wait_until};
+use crate::durability::crashing_entry::{self, append_to_equal_logs};
 
 const DEPLOY: &str = "docs/deploy/ssh.md";
 const MEMBERS: &str = "docs/operate/members.md";
@@ -16,6 +18,7 @@ const UPGRADE: &str = "docs/operate/upgrade.md";
 const REBOOT: &str = "docs/operate/reboot.md";
 const BY_HAND: &str = "docs/deploy/by-hand.md";
 const LOST_QUORUM: &str = "docs/emergencies/lost-quorum.md";
+const RESTORE_BY_HAND: &str = "docs/emergencies/restore-by-hand.md";
 
 /// Pause between two writes, which leaves the processors to the cluster.
 const WRITE_INTERVAL: Duration = Duration::from_millis(200);
@@ -60,6 +63,33 @@ fn the_guides_for_emergencies_work_one_after_the_other() {
     reader.ok("raftctl cert issue --role client --name app --out app --cluster prod");
     the_guide_for_a_damaged_node_ends_with_three_voters(&machines, &mut reader);
     the_guide_for_a_lost_quorum_ends_with_the_data_in_a_new_cluster(&machines, &mut reader);
+    reader.ok("raftctl config set clients.shop.role=client --cluster prod");
+    let stand_ins = [("identities/app", "identities/shop"), ("host in n1 n2 n3", "host in n1 n4 n5")];
+    reader.replacements.extend(stand_ins.map(|(shown, own)| (shown.to_owned(), own.to_owned())));
+    the_guide_for_a_crashing_entry_ends_with_the_state_before_it(&machines, &mut reader);
+
+    reader.ok("raftctl snapshot save backup.snap --cluster prod && rm -r identities");
+    reader.ok("raftctl cluster down prod --purge --yes");
+    reader.follow("docs/emergencies/restore-a-backup.md", &["### From a backup file", "## 3."]);
+    assert_eq!(machines.status()["voters"], 3);
+}
+
+fn the_guide_for_a_crashing_entry_ends_with_the_state_before_it(machines: &Machines, reader: &mut Reader) {
+    let (hosts, directory) = ([1, 4, 5], "/var/lib/raftctl/prod");
+    let index = wait_for("the nodes end with equal logs", || {
+        reader.ok("raftctl cluster start --wait healthy --cluster prod && raftctl cluster down prod");
+        let index = append_to_equal_logs(&hosts.map(|host| machines.file(host, directory)));
+        for host in hosts {
+            machines.on(host, &format!("chown -R raftctl: {directory}"));
+        }
+        index
+    });
+    // Nothing announces the first crash, so this start may still succeed.
+    reader.run("raftctl cluster start --cluster prod --timeout 5s");
+    wait_until("a node crashes", || machines.run("status --cluster prod --timeout 5s").stdout.contains("E0766"));
+    reader.replacements.push(("1204".into(), index));
+    reader.follow(crashing_entry::PAGE, &["### Save the state", "### Or restore the file"]);
+    assert_eq!(machines.status()["voters"], 3);
 }
 
 fn the_guide_for_a_lost_quorum_ends_with_the_data_in_a_new_cluster(machines: &Machines, reader: &mut Reader) {
@@ -68,13 +98,13 @@ fn the_guide_for_a_lost_quorum_ends_with_the_data_in_a_new_cluster(machines: &Ma
         machines.bed.ok("off", &[host]);
     }
     wait_until("the quorum is lost", || machines.run("status --cluster prod").stdout.contains("explain E0701"));
-    reader.follow(LOST_QUORUM, &["## Over SSH", "## Afterwards"]);
+    reader.follow(LOST_QUORUM, &["## Over SSH"]);
     assert_eq!(machines.status()["voters"], 3);
 }
 
 fn the_guide_for_a_damaged_node_ends_with_three_voters(machines: &Machines, reader: &mut Reader) {
     machines.on(2, "systemctl stop raftctl-prod-n2; truncate -s 0 /var/lib/raftctl/prod/data/hard_state");
-    reader.follow("docs/emergencies/damaged-node.md", &["## 1.", "## 2.", "### Over SSH", "## 4."]);
+    reader.follow("docs/emergencies/damaged-node.md", &["## Over SSH"]);
     assert_eq!(machines.status()["voters"], 3);
 }
 
@@ -92,11 +122,34 @@ fn a_cluster_that_was_set_up_by_hand_is_recovered_by_hand() {
     wait_until("status names the way on", || machines.ssh(1, "raftctl status").stdout.contains("explain E0701"));
     assert_has(&machines.ssh(1, "raftctl submit put colour red --timeout 2s").stderr, &["explain E0701"]);
     assert_has(&machines.on(1, "raftctl explain E0701"), &["partition", "--help"]);
-    reader.follow(LOST_QUORUM, &["## By hand"]);
-    // The page shows how n2 joins, and the reader repeats that for n3.
-    reader.replacements.extend([("n2".into(), "n3".into()), ("10.0.0.2".into(), "10.0.0.3".into())]);
-    reader.follow(LOST_QUORUM, &["Join each other machine", "## Afterwards"]);
+    reader.follow(LOST_QUORUM, &["### 1. Make a plan", "### 2. Start the new cluster", "### 3. Join"]);
+    repeat_for_n3(&mut reader, LOST_QUORUM, "### 3. Join");
+    reader.follow(LOST_QUORUM, &["### 4. Reconnect"]);
     assert_they_serve(&machines);
+
+    machines.on(1, "raftctl config set clients.app.role=client --yes; raftctl snapshot save backup.snap");
+    for host in 1..=3 {
+        machines.on(host, &format!("systemctl disable --now raftctl-prod-recovered-n{host}"));
+        machines.on(host, "mv /srv/raft /srv/old; mv .local/state/raftctl old-state");
+    }
+    reader.follow(RESTORE_BY_HAND, &["## 2.", "### Without a shared secret"]);
+    repeat_for_n3(&mut reader, RESTORE_BY_HAND, "Join each other machine");
+    reader.follow(RESTORE_BY_HAND, &["## 4."]);
+    assert_they_serve(&machines);
+
+    steal_n3(&machines.bed, &mut reader, "/srv/raft/n3");
+    reader.follow(theft::BY_HAND, &["### Without a shared secret", "## 2.", "## 3.", "## 6."]);
+    for endpoint in ["10.0.0.1:7101", "10.0.0.2:7101"] {
+        assert_copy_is_refused(&mut reader, endpoint);
+    }
+}
+
+/// The page shows how n2 joins, and the reader repeats that for n3.
+fn repeat_for_n3(reader: &mut Reader, page: &str, heading: &str) {
+    let others = reader.replacements.len();
+    reader.replacements.extend([("n2".into(), "n3".into()), ("10.0.0.2".into(), "10.0.0.3".into())]);
+    reader.follow(page, &[heading]);
+    reader.replacements.truncate(others);
 }
 
 #[test]
@@ -134,7 +187,7 @@ fn operator(machines: &Machines) -> Reader {
     let mut reader = machines.bed.reader();
     reader.ok("export PATH=$PWD/bin:$PATH USER=ann RAFTCTL_HOME=$PWD/ann RAFTCTL_TIMEOUT=120s");
     // A line such as `n1$ COMMAND` is typed on that host.
-    for page in [BY_HAND, LOST_QUORUM] {
+    for page in [BY_HAND, LOST_QUORUM, RESTORE_BY_HAND] {
         let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(page)).unwrap();
         for (host, line) in text.lines().filter_map(|line| line.split_once("$ ")).filter(|(host, _)| !host.is_empty()) {
             let typed = format!("\n$ ssh {host} 'export RAFTCTL_TIMEOUT=120s; {line}'\n");

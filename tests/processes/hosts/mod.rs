@@ -4,7 +4,7 @@
 mod guides;
 pub mod machines;
 mod network;
-mod over_ssh;
+pub mod over_ssh;
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, Stdio};

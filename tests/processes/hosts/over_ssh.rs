@@ -3,7 +3,7 @@
 //! `shared_beds` runs the checks that are public functions, several on one bed.
 
 mod access;
-mod archive;
+pub mod archive;
 mod creation;
 mod former_nodes;
 mod looking;

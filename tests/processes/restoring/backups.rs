@@ -130,7 +130,14 @@ fn the_guides_to_saving_and_restoring_a_backup_work_as_typed_and_keep_it_private
     assert_eq!(reader.ok("find . -type f -perm -004"), "", "other users can read these files");
     reader.ok("raftctl put colour blue && raftctl cluster down");
     reader.ok(r#"for node in n1 n2 n3; do cp -pR "$RAFTCTL_HOME/demo/nodes/$node" old-$node; done"#);
-    reader.replacements.push(("--endpoint 10.0.0.1:7101".into(), "--cluster restored".into()));
-    reader.follow("docs/emergencies/restore-a-backup.md", &["## Restore a backup file", "## Reconnect"]);
+    reader.ok("echo '{cluster: restored, nodes: 3}' >restored.yaml");
+    let stand_ins = [
+        ("up prod.yaml", "up -d restored.yaml"),
+        ("--cluster prod", "--cluster restored"),
+        (" prod ", " demo "),
+        ("--endpoint 10.0.0.1:7101", "--cluster restored"),
+    ];
+    reader.replacements.extend(stand_ins.map(|(shown, own)| (shown.to_owned(), own.to_owned())));
+    reader.follow("docs/emergencies/restore-a-backup.md", &["### From a backup file", "## 3."]);
     reader.follow("docs/reference/restores.md", &["## From directories"]);
 }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 use super::WITH_LEARNER;
-use crate::common::{Pipe, is_given, wait_until};
+use crate::common::{Bed, Pipe, is_given, wait_until};
 use crate::hosts::machines::{BINARY, Machines};
 
 pub const WEED: &str = "/opt/raftctl-beds/seaweedfs/bin/weed";
@@ -22,29 +22,37 @@ pub struct Store {
 }
 
 impl Store {
-    /// Creates the bucket `backups`, and the file `credentials`.
+    /// The store at `ENDPOINT`.
     pub fn start(machines: &Machines) -> Store {
-        // SeaweedFS has sockets with fixed names in /tmp, so only one runs at a time.
-        let turn = fs::File::create(Path::new(env!("CARGO_TARGET_TMPDIR")).join("seaweedfs.lock")).unwrap();
+        Store::on(&machines.bed, "10.0.0.254", 8333)
+    }
+
+    /// Creates the bucket `backups`, and the file `credentials`. The store also takes the three ports after `port`.
+    pub fn on(bed: &Bed, address: &str, port: u16) -> Store {
+        // SeaweedFS has sockets in /tmp that are named after its ports, so only one runs with these ports at a time.
+        let lock = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("seaweedfs-{port}.lock"));
+        let turn = fs::File::create(lock).unwrap();
         turn.lock().unwrap();
         let identity =
             r#"{"name": "test", "credentials": [{"accessKey": "id", "secretKey": "sesame"}], "actions": ["Admin"]}"#;
-        machines.write("s3.json", &format!(r#"{{"identities": [{identity}]}}"#));
-        machines.write(
-            "credentials",
-            "[default]\naws_access_key_id = id\naws_secret_access_key = sesame\n[other]\n# private\n",
+        fs::write(bed.work().join("s3.json"), format!(r#"{{"identities": [{identity}]}}"#)).unwrap();
+        let credentials = "[default]\naws_access_key_id = id\naws_secret_access_key = sesame\n[other]\n# private\n";
+        fs::write(bed.work().join("credentials"), credentials).unwrap();
+        fs::create_dir(bed.work().join("weed")).unwrap();
+        let options = format!(
+            "server -dir=weed -ip={address} -s3 -s3.config=s3.json -master.telemetry=false \
+            -master.volumeSizeLimitMB=64 -volume.max=32"
         );
-        fs::create_dir(machines.path("weed")).unwrap();
-        let options = "server -dir=weed -ip=10.0.0.254 -s3 -s3.config=s3.json -master.telemetry=false \
-            -master.volumeSizeLimitMB=64 -volume.max=32";
-        let mut server = machines.bed.command("run", &["--", WEED]);
-        let server = server.args(options.split(' ')).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
-        let store = Store { server, _turn: turn };
+        let ports = ["s3", "master", "volume", "filer"].iter().zip(port..);
+        let mut server = bed.command("run", &["--", WEED]);
+        server.args(options.split(' ')).args(ports.map(|(part, port)| format!("-{part}.port={port}")));
+        let store = Store { server: server.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap(), _turn: turn };
         let put = "curl -sf -m 20 --noproxy '*' --aws-sigv4 aws:amz:us-east-1:s3 -u id:sesame -X PUT \
             -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD'";
-        let script = format!("{put} {ENDPOINT}/backups; {put} -T s3.json {ENDPOINT}/backups/ready");
+        let bucket = format!("http://{address}:{port}/backups");
+        let script = format!("{put} {bucket}; {put} -T s3.json {bucket}/ready");
         wait_until("the store accepts objects", || {
-            machines.bed.command("run", &["--", "sh", "-c", &script]).output().unwrap().status.success()
+            bed.command("run", &["--", "sh", "-c", &script]).output().unwrap().status.success()
         });
         store
     }
@@ -101,7 +109,7 @@ fn one_command_restores_a_cluster_after_all_machines_are_lost_under_load() {
     fs::remove_dir_all(machines.path("ann")).unwrap();
     // The laptop reaches the nodes only through SSH, so the application runs on a host.
     reader.replacements.push(("$ raftctl get".into(), "$ scp -rp identities h3: && ssh h3 raftctl get".into()));
-    reader.follow("docs/emergencies/restore-a-backup.md", &["## Restore a continuous backup", "## Reconnect"]);
+    reader.follow("docs/emergencies/restore-a-backup.md", &["### From a continuous backup", "## 3."]);
     let restored: usize = machines.ok("get count --cluster prod").stdout.trim().parse().unwrap();
     assert!(acknowledged > 0 && restored >= acknowledged, "{restored} of {acknowledged} writes");
     println!("{restored} writes are back; {acknowledged} were older than five seconds");
