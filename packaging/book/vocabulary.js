@@ -43,6 +43,7 @@ window.TOPICS = {
     leader keeps changing`,
   "emergencies/undo-a-deletion": "accidentally, mistake, undelete, overwrote, deleted wrong",
   "emergencies/restore-a-backup": "restore backup, lost all/everything, pitr, drill",
+  "emergencies/restore-on-kubernetes": "restore backup kubernetes",
   "emergencies/lost-quorum": "two/majority lost/down/dead, only one left/alive, disaster recovery, force new cluster",
   "emergencies/damaged-node": "corrupt, bit rot, disk dead, vm snapshot/clone",
   "emergencies/crashing-entry": "poison, panic",
