@@ -95,15 +95,16 @@ fn a_stolen_host_is_locked_out() {
 
 #[test]
 #[ignore = "thorough"]
-fn a_stolen_machine_with_the_shared_secret_is_locked_out() {
+fn a_stolen_machine_with_the_shared_secret_is_locked_out_after_a_restore() {
     let Some((bed, mut reader)) = three_hosts() else { return };
     reader.ok(r#"for host in n1 n2 n3; do scp "$(command -v raftctl)" $host:/usr/local/bin/; done"#);
     reader.follow("docs/deploy/shared-secret.md", &["## 1.", "## 2."]);
     wait_for_three_voters(&mut reader, "ssh n3 raftctl");
     reader.follow("docs/deploy/shared-secret.md", &["## 3."]);
+    restore_with_the_shared_secret(&mut reader);
     steal_n3(&bed, &mut reader, "/srv/raft");
     reader.ok("cp secret stolen/");
-    reader.ok("ssh n1 raftctl config set clients.app.role=client");
+    reader.ok(r#"ssh n1 "raftctl config set 'clients.app={role: client}'""#);
     let fingerprint = "ssh n1 raftctl cert show 2>&1 | grep 'fingerprint of the shared secret on n1'";
     let stolen = reader.ok(fingerprint);
     reader.follow(BY_HAND, &["### With a shared secret", "## 2.", "## 3.", "## 6."]);
@@ -112,6 +113,20 @@ fn a_stolen_machine_with_the_shared_secret_is_locked_out() {
         assert_copy_is_refused(&mut reader, endpoint);
         assert_cannot_join(&mut reader, "main", "n3", &format!("{name}={endpoint}"), "another secret");
     }
+}
+
+/// Replaces the cluster with one from a backup file, which the nodes without data join by themselves.
+fn restore_with_the_shared_secret(reader: &mut Reader) {
+    reader.ok("ssh n1 raftctl snapshot save backup.snap");
+    reader.ok("for host in n1 n2 n3; do ssh $host 'systemctl stop raftctl && mv /srv/raft /srv/old'; done");
+    reader.ok("ssh n1 mv .local/state/raftctl/main old-state");
+    let stand_ins =
+        [("n1$ ", "$ ssh n1 "), ("--new-cluster prod", "--new-cluster main"), ("/srv/raft/n1", "/srv/raft")];
+    reader.replacements = stand_ins.map(|(shown, own)| (shown.to_owned(), own.to_owned())).into();
+    reader.follow("docs/emergencies/restore-by-hand.md", &["## 2."]);
+    reader.replacements.clear();
+    reader.follow("docs/deploy/shared-secret.md", &["## 2."]);
+    wait_for_three_voters(reader, "ssh n3 raftctl");
 }
 
 /// A reader of the local cluster, and the address of n1.

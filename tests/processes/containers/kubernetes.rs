@@ -153,9 +153,6 @@ fn a_stolen_volume_is_locked_out_no_pod_joins_beyond_the_replicas_and_the_new_ar
 
     go_back_to_an_earlier_moment(&mut reader, RESTORE, RAFTCTL);
     wait_for_three_voters(&mut reader, RAFTCTL);
-    reader.ok("kubectl delete statefulset demo --cascade=foreground && kubectl delete pvc --all && echo '  restore: auto' >>raftctl.yaml");
-    reader.follow(RESTORE, &["## Restore the newest state"]);
-    wait_for_three_voters(&mut reader, RAFTCTL);
 }
 
 #[test]

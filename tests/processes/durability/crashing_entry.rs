@@ -56,12 +56,12 @@ pub fn append_to_equal_logs(nodes: &[PathBuf]) -> Option<String> {
 /// Follows the guide until it has a copy of the directories, and then these sections.
 fn rehearse(nodes: usize, backup: &str, headings: &[&str]) {
     let home = Home::new();
-    let reader = &mut home.reader();
+    let (reader, clients) = (&mut home.reader(), "clients: {app: {role: client}}");
     reader.ok(&format!(
-        "mkdir store; openssl rand -hex 32 >key; echo \"{{cluster: prod, nodes: {nodes}, {backup}}}\" >prod.yaml"
+        "mkdir store; openssl rand -hex 32 >key; echo \"{{cluster: prod, nodes: {nodes}, {clients}, {backup}}}\" >prod.yaml"
     ));
     reader.ok("raftctl cluster up -d prod.yaml && raftctl put colour green");
-    reader.ok("raftctl cert issue --role client --name app --out app");
+    reader.ok("raftctl cert issue --name app --out app");
     if !backup.is_empty() {
         reader.ok("raftctl snapshot check prod.yaml");
     }
@@ -79,7 +79,7 @@ fn rehearse(nodes: usize, backup: &str, headings: &[&str]) {
     {
         reader.replacements.push((shown.to_owned(), own.to_owned()));
     }
-    // The section for SSH has the restore from an archive.
+    // The section for SSH has the restores from an archive and from a file.
     reader.replacements.push(("up prod.yaml".into(), "up -d prod.yaml".into()));
     reader.follow(PAGE, &["### 1. Copy"]);
     for command in ["cluster start", "status", "cluster logs"] {
@@ -92,7 +92,7 @@ fn rehearse(nodes: usize, backup: &str, headings: &[&str]) {
 #[test]
 #[ignore = "thorough"]
 fn the_guide_returns_to_the_state_in_the_directories() {
-    rehearse(3, "", &["### 2. Restore the copies"]);
+    rehearse(3, "", &["### 2. Restore the copies", "### Or restore the copies"]);
 }
 
 #[test]

@@ -9,8 +9,7 @@ use serde_json::json;
 
 use super::machines::{BINARY, Machines, assert_has, install};
 use crate::access::theft::{self, assert_copy_is_refused, steal_n3};
-use crate::common::{Pipe, Reader, wait_for, wait_until};
-use crate::durability::crashing_entry::{self, append_to_equal_logs};
+use crate::common::{Pipe, Reader, wait_until};
 
 const DEPLOY: &str = "docs/deploy/ssh.md";
 const MEMBERS: &str = "docs/operate/members.md";
@@ -60,39 +59,22 @@ fn the_guides_for_emergencies_work_one_after_the_other() {
     let Some(machines) = Machines::named("n", 5) else { return };
     let mut reader = operator(&machines);
     reader.follow(DEPLOY, &["## 2.", "## 4.", "## 5."]);
-    reader.ok("raftctl cert issue --role client --name app --out app --cluster prod");
+    the_guide_for_a_restore_ends_with_three_voters(&machines, &mut reader);
+    reader.ok("cp -rp identities/app app");
     the_guide_for_a_damaged_node_ends_with_three_voters(&machines, &mut reader);
     the_guide_for_a_lost_quorum_ends_with_the_data_in_a_new_cluster(&machines, &mut reader);
-    reader.ok("raftctl config set clients.shop.role=client --cluster prod");
-    let stand_ins = [("identities/app", "identities/shop"), ("host in n1 n2 n3", "host in n1 n4 n5")];
-    reader.replacements.extend(stand_ins.map(|(shown, own)| (shown.to_owned(), own.to_owned())));
-    the_guide_for_a_crashing_entry_ends_with_the_state_before_it(&machines, &mut reader);
+}
 
-    reader.ok("raftctl snapshot save backup.snap --cluster prod && rm -r identities");
-    reader.ok("raftctl cluster down prod --purge --yes");
+fn the_guide_for_a_restore_ends_with_three_voters(machines: &Machines, reader: &mut Reader) {
+    reader.ok("raftctl config set 'clients.app={role: client}' --cluster prod");
+    reader.ok("raftctl snapshot save backup.snap --cluster prod && raftctl cluster down prod --purge --yes");
     reader.follow("docs/emergencies/restore-a-backup.md", &["### From a backup file", "## 3."]);
     assert_eq!(machines.status()["voters"], 3);
 }
 
-fn the_guide_for_a_crashing_entry_ends_with_the_state_before_it(machines: &Machines, reader: &mut Reader) {
-    let (hosts, directory) = ([1, 4, 5], "/var/lib/raftctl/prod");
-    let index = wait_for("the nodes end with equal logs", || {
-        reader.ok("raftctl cluster start --wait healthy --cluster prod && raftctl cluster down prod");
-        let index = append_to_equal_logs(&hosts.map(|host| machines.file(host, directory)));
-        for host in hosts {
-            machines.on(host, &format!("chown -R raftctl: {directory}"));
-        }
-        index
-    });
-    // Nothing announces the first crash, so this start may still succeed.
-    reader.run("raftctl cluster start --cluster prod --timeout 5s");
-    wait_until("a node crashes", || machines.run("status --cluster prod --timeout 5s").stdout.contains("E0766"));
-    reader.replacements.push(("1204".into(), index));
-    reader.follow(crashing_entry::PAGE, &["### Save the state", "### Or restore the file"]);
-    assert_eq!(machines.status()["voters"], 3);
-}
-
 fn the_guide_for_a_lost_quorum_ends_with_the_data_in_a_new_cluster(machines: &Machines, reader: &mut Reader) {
+    // A restored cluster has the key only in its snapshot.
+    reader.ok("raftctl put colour green --cluster prod");
     wait_until("the survivor has the write", || machines.ok("log show n1 --cluster prod").stdout.contains("green"));
     for host in ["n2", "n3"] {
         machines.bed.ok("off", &[host]);
@@ -112,7 +94,7 @@ fn the_guide_for_a_damaged_node_ends_with_three_voters(machines: &Machines, read
 /// Reported for CockroachDB: https://github.com/cockroachdb/docs/issues/7717
 #[test]
 #[ignore = "thorough"]
-fn a_cluster_that_was_set_up_by_hand_is_recovered_by_hand() {
+fn a_cluster_that_was_set_up_by_hand_is_recovered_and_restored_and_locks_out_a_thief() {
     let Some((machines, mut reader)) = set_up_by_hand() else { return };
     reader.ok("ssh n1 raftctl cert issue --role client --name app --out app && scp -rp n1:app .");
     for host in [2, 3] {
@@ -127,7 +109,7 @@ fn a_cluster_that_was_set_up_by_hand_is_recovered_by_hand() {
     reader.follow(LOST_QUORUM, &["### 4. Reconnect"]);
     assert_they_serve(&machines);
 
-    machines.on(1, "raftctl config set clients.app.role=client --yes; raftctl snapshot save backup.snap");
+    machines.on(1, "raftctl config set 'clients.app={role: client}'; raftctl snapshot save backup.snap");
     for host in 1..=3 {
         machines.on(host, &format!("systemctl disable --now raftctl-prod-recovered-n{host}"));
         machines.on(host, "mv /srv/raft /srv/old; mv .local/state/raftctl old-state");
