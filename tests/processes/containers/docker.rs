@@ -1,6 +1,6 @@
 //! The images and the generated Compose file under a real Docker engine.
 
-use super::writer::Writer;
+use super::writer::{Writer, assert_lease_is_held, hold_lease};
 use super::{
     PROJECT, RECOVERY, add_backup, begin_new_archive, go_back_to_an_earlier_moment, keep_leader, released_image, start,
 };
@@ -41,11 +41,15 @@ fn containers_lose_no_write_while_they_are_upgraded_replaced_and_restarted() {
     reader.follow(DEPLOY, &["## 2."]);
     wait_for_three_voters(&mut reader, RAFTCTL);
     let mut writer = Writer::start(&bed, RAFTCTL);
+    let client = "docker run --rm --network demo_default --volume demo_n1:/n1:ro raftctl \
+        --endpoint n1:7101,n2:7101,n3:7101 --identity /n1/home/demo/client";
+    hold_lease(&mut reader, client);
     for task in ["## Before you start", "## Change settings", "## 3.", "## Save a backup", "## Replace a volume"] {
         reader.follow(DEPLOY, &[task]);
         wait_for_three_voters(&mut reader, RAFTCTL);
         writer.assert_nothing_is_lost(&mut reader, task);
     }
+    assert_lease_is_held(&mut reader, client, "the upgrade");
     assert!(reader.ok(&format!("{RAFTCTL} --version")).contains(env!("CARGO_PKG_VERSION")));
     assert!(!reader.ok("docker compose logs").contains("other users"), "the generated secret needs no warning");
     bed.ok("restart", &[]);

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::writer::Writer;
+use super::writer::{Writer, assert_lease_is_held, hold_lease};
 use super::{
     PROJECT, RECOVERY, add_backup, begin_new_archive, go_back_to_an_earlier_moment, image, keep_leader, released_image,
     start,
@@ -71,7 +71,9 @@ fn pods_lose_no_write_while_they_are_upgraded_replaced_and_scaled() {
     reader.ok(&format!(r#""$RELEASED_RAFTCTL" {generate} | kubectl apply -f -"#));
     check_deployment(&bed, &mut reader);
     reader.follow(DEPLOY, &["## 4."]);
-    let mut writer = Writer::start(&bed, "kubectl exec app -- raftctl");
+    let application = "kubectl exec app -- raftctl";
+    let mut writer = Writer::start(&bed, application);
+    hold_lease(&mut reader, application);
     upgrade_one_pod_and_roll_back(&mut reader, &mut writer);
     // Only the image was new so far, and the former Role does not cover ConfigMaps.
     let refused = bed.ok("forbidden", &[]).stdout;
@@ -82,6 +84,7 @@ fn pods_lose_no_write_while_they_are_upgraded_replaced_and_scaled() {
         wait_for_three_voters(&mut reader, RAFTCTL);
         writer.assert_nothing_is_lost(&mut reader, task);
     }
+    assert_lease_is_held(&mut reader, application, "the upgrade");
     drop(writer);
     assert_eq!(reader.ok("kubectl get service demo-client -o jsonpath='{.spec.ports[*].protocol}'"), "UDP TCP");
     wait_for_upgraded_pods(&mut reader, 3);

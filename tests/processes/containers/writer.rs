@@ -1,4 +1,4 @@
-//! A slow writer that remembers which of its writes were acknowledged.
+//! The applications of an upgrade: a slow writer that remembers its acknowledged writes, and the holder of a lease.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::common::{Bed, Reader, TIMEOUT, wait_for};
+use crate::common::{Bed, Reader, TIMEOUT, wait_for, wait_until};
 
 /// Pause between two writes, which leaves the processors to the bed.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -79,4 +79,18 @@ impl Drop for Writer {
         let has_ended = self.thread.take().is_some_and(|thread| thread.join().is_ok());
         assert!(has_ended || thread::panicking(), "the writer has failed");
     }
+}
+
+/// Starts a client in the background of `shell` that leads an election. It ends if it cannot renew its lease.
+pub fn hold_lease(shell: &mut Reader, raftctl: &str) {
+    shell.ok(&format!("{raftctl} elect work holder &>holder.log & holder=$!"));
+    assert_lease_is_held(shell, raftctl, "the election");
+}
+
+pub fn assert_lease_is_held(shell: &mut Reader, raftctl: &str, after: &str) {
+    wait_until(&format!("the holder leads after {after}"), || {
+        assert_eq!(shell.run("kill -0 $holder").1, 0, "lost after {after}: {}", shell.ok("cat holder.log"));
+        let (printed, code) = shell.run(&format!("{raftctl} elect work"));
+        code == 0 && printed.concat().contains("holder")
+    });
 }

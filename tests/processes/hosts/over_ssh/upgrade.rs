@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::{ONE, RECORD, THREE, UNIT};
 use crate::common::{released_binary, wait_until};
-use crate::containers::writer::Writer;
+use crate::containers::writer::{Writer, assert_lease_is_held, hold_lease};
 use crate::hosts::machines::{Machines, assert_has, install, place_in_store};
 
 #[test]
@@ -22,6 +22,7 @@ fn the_previous_release_works_beside_this_one_and_keeps_all_writes_after_a_rollb
     assert_eq!(machines.on_other_build(), ["n1", "n2", "n3"]);
     let old_client = r#"env USER=ann RAFTCTL_HOME="$PWD/ann" RAFTCTL_CLUSTER=prod "$RELEASED_RAFTCTL""#;
     let mut writer = Writer::start(&machines.bed, old_client);
+    hold_lease(&mut shell, old_client);
 
     let mut upgrade = machines.command("ann", "cluster upgrade prod.yaml").stderr(Stdio::piped()).spawn().unwrap();
     let mut said = BufReader::new(upgrade.stderr.take().unwrap()).lines().map(Result::unwrap);
@@ -42,6 +43,7 @@ fn the_previous_release_works_beside_this_one_and_keeps_all_writes_after_a_rollb
     machines.ok("cluster upgrade prod.yaml --rollback");
     assert_eq!(machines.on_other_build(), ["n1", "n2", "n3"]);
     writer.assert_nothing_is_lost(&mut shell, "the upgrade and its rollback");
+    assert_lease_is_held(&mut shell, old_client, "the upgrade and its rollback");
     shell.ok(r#""$old" cluster up prod.yaml"#);
     assert_eq!(shell.ok(r#""$old" get count --cluster prod -q"#), "5");
 }
