@@ -20,6 +20,7 @@ pub fn all() {
     let _ = api::Keys::contain;
     let _ = api::MemberHealth::counts;
     let _ = api::MemberHealth::phrase;
+    let _ = api::Reason::is_in;
     let _ = api::Refused::code;
     let _ = api::RequestBody::kind;
     let _ = api::RequestBody::right;
@@ -141,6 +142,12 @@ pub fn all() {
     let _ = inspect::bundle::MANIFEST_FILE;
     let _ = inspect::bundle::STATUS_FILE;
     let _ = inspect::bundle::open;
+    let _ = inspect::certainty::Certainty::is_committed;
+    let _ = inspect::certainty::Certainty::mark;
+    let _ = inspect::certainty::Commits::first_uncertain;
+    let _ = inspect::certainty::Commits::known;
+    let _ = inspect::certainty::Commits::new;
+    let _ = inspect::certainty::Commits::of;
     let _ = inspect::configs::ConfigChanges::at;
     let _ = inspect::configs::ConfigChanges::begin;
     let _ = inspect::configs::ConfigChanges::of;
@@ -205,6 +212,11 @@ pub fn all() {
     let _ = inspect::picture::Artist::note;
     let _ = inspect::picture::LEGEND;
     let _ = inspect::picture::PIECES;
+    let _ = inspect::reader::ALL;
+    let _ = inspect::reader::Gap::removed;
+    let _ = inspect::reader::Reader::open;
+    let _ = inspect::reader::Reader::refresh;
+    let _ = inspect::reader::Reader::within;
     let _ = inspect::recovery_plan::Plan::check_against;
     let _ = inspect::recovery_plan::Plan::make;
     let _ = inspect::recovery_plan::Plan::verify;
@@ -222,6 +234,7 @@ pub fn all() {
     let _ = inspect::replay::Step::concerns;
     let _ = inspect::replay::Step::has_vanished;
     let _ = inspect::replay::changes;
+    let _ = inspect::rescue::revisions_of;
     let _ = inspect::stat::Counter::count;
     let _ = inspect::stat::Counter::finish;
     let _ = inspect::stat::Counter::new;
@@ -231,6 +244,7 @@ pub fn all() {
     let _ = inspect::survivor::survivor;
     let _ = inspect::tails::CommitStatus::words;
     let _ = inspect::text::is_plain;
+    let _ = inspect::usage::usage;
     let _ = inspect::verify::DamageView::new;
     let _ = inspect::verify::verify;
     let _ = program::Call::new;
@@ -357,6 +371,7 @@ pub fn all() {
     let _ = state_machine::StateMachine::log_time_ms;
     let _ = state_machine::StateMachine::map;
     let _ = state_machine::StateMachine::new;
+    let _ = state_machine::StateMachine::permit_need;
     let _ = state_machine::StateMachine::present_digest;
     let _ = state_machine::StateMachine::put;
     let _ = state_machine::StateMachine::restore;
@@ -392,6 +407,7 @@ pub fn all() {
     let _ = state_machine::TxnPart::value;
     let _ = state_machine::Update::view;
     let _ = state_machine::UpdateRef::to_update;
+    let _ = state_machine::Users::version;
     let _ = state_machine::kv::EXPIRED_KEYS_PER_TICK_MAX;
     let _ = state_machine::kv::VANISHED_PER_ENTRY_MAX;
     let _ = state_machine::leases::LEASE_MS_MAX;
