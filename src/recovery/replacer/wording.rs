@@ -218,7 +218,7 @@ impl Replacer {
                 return Some(format!(
                     "make that store reachable, or give up the writes that only it has:\n\
                      run `raftctl snapshot restore {address}` in this container, with the options in \
-                     docs/emergencies/restore-a-backup.md#3-restore-the-file-in-the-waiting-container"
+                     docs/emergencies/restore-with-compose.md#3-restore-the-archive"
                 ));
             }
             Danger::RecordedStoreUnreadable(_) => {

@@ -120,10 +120,8 @@ fn restore_with_the_shared_secret(reader: &mut Reader) {
     reader.ok("ssh n1 raftctl snapshot save backup.snap");
     reader.ok("for host in n1 n2 n3; do ssh $host 'systemctl stop raftctl && mv /srv/raft /srv/old'; done");
     reader.ok("ssh n1 mv .local/state/raftctl/main old-state");
-    let stand_ins =
-        [("n1$ ", "$ ssh n1 "), ("--new-cluster prod", "--new-cluster main"), ("/srv/raft/n1", "/srv/raft")];
-    reader.replacements = stand_ins.map(|(shown, own)| (shown.to_owned(), own.to_owned())).into();
-    reader.follow("docs/emergencies/restore-by-hand.md", &["## 2."]);
+    reader.replacements = vec![("n1$ ".into(), "$ ssh n1 ".into())];
+    reader.follow("docs/emergencies/restore-by-hand.md", &["### With a shared secret"]);
     reader.replacements.clear();
     reader.follow("docs/deploy/shared-secret.md", &["## 2."]);
     wait_for_three_voters(reader, "ssh n3 raftctl");

@@ -114,9 +114,9 @@ fn a_cluster_that_was_set_up_by_hand_is_recovered_and_restored_and_locks_out_a_t
         machines.on(host, &format!("systemctl disable --now raftctl-prod-recovered-n{host}"));
         machines.on(host, "mv /srv/raft /srv/old; mv .local/state/raftctl old-state");
     }
-    reader.follow(RESTORE_BY_HAND, &["## 2.", "### Without a shared secret"]);
+    reader.follow(RESTORE_BY_HAND, &["### Without a shared secret"]);
     repeat_for_n3(&mut reader, RESTORE_BY_HAND, "Join each other machine");
-    reader.follow(RESTORE_BY_HAND, &["## 4."]);
+    reader.follow(RESTORE_BY_HAND, &["## 3."]);
     assert_they_serve(&machines);
 
     steal_n3(&machines.bed, &mut reader, "/srv/raft/n3");

@@ -110,14 +110,16 @@ fn a_time_before_the_cluster_existed_names_the_way_to_undo_a_write() {
 
 #[test]
 fn the_guide_to_undoing_a_deletion_works_as_typed() {
-    let headings = ["## Before you start", "## 1.", "## 2.", "## 3.", "## 4.", "## If values", "## If the logs"];
     let (home, page) = (Home::alone(&[]), "docs/emergencies/undo-a-deletion.md");
     let mut reader = home.reader();
     reader.ok("raftctl put prod/db 10.0.0.5 && raftctl snapshot save backup.snap && raftctl delete prod/db");
-    reader.follow(page, &headings[..2]);
+    reader.follow(page, &["## Practise", "## 1."]);
     let deletion = &json(&mut reader, "log show n1 --kind command --tail 1")["index"];
     reader.replacements.push(("index:6".to_owned(), format!("index:{deletion}")));
-    reader.follow(page, &headings[2..]);
+    reader.follow(page, &["## 2.", "## 3.", "## 4."]);
+    reader.ok("raftctl put prod/mode broken");
+    reader.follow(page, &["## If values", "## If the logs"]);
+    assert_eq!(reader.ok("raftctl get prod/mode"), "live");
 }
 
 #[test]
