@@ -253,9 +253,8 @@ fn restore(part: Part, placement: Placement) -> Outcome {
         Part::Context => NEW_ADMIN,
         Part::SharedSecret => SAME_SECRET,
         Part::Witness => match placement {
-            Placement::Local => Fate::Closed.because("Only if `--fresh` deletes the cluster of the backup"),
-            Placement::Hosts => Fate::Closed.because("Only that of the cluster that `--fresh` deletes"),
-            Placement::Pods => Fate::LeftToOperator.because("It is not fenced, so keep the old nodes off"),
+            Placement::Local | Placement::Hosts => Fate::Closed.because("By `--fresh`, or by a successor if you agree"),
+            Placement::Pods => Fate::LeftToOperator.because("A successor fences it, or prints the command"),
         },
         Part::Archive => NEW_FOLDER,
         Part::ArchiveKey | Part::ArchiveCredentials => archive_secrets(placement),
