@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use rustix::process::{Pid, Signal, kill_process};
+
 use crate::common::{Home, STEADY_LEADER, wait_until};
 
 fn is_refused(home: &Home, node: &str, because: &str) {
@@ -46,18 +48,17 @@ fn a_voter_that_was_just_cut_off_does_not_count() {
     home.ok(&["status", "--wait", "healthy"]);
     let [one, other] = followers(&home)[..] else { panic!("two nodes follow") };
     let pid = home.json(&["status"])["members"].as_array().unwrap().iter().find(|it| it["name"] == one).unwrap()["pid"]
-        .to_string();
-    let signal =
-        |name: &str| assert!(std::process::Command::new("kill").args([name, &pid]).status().unwrap().success());
+        .as_i64();
+    let signal = |signal| kill_process(Pid::from_raw(pid.unwrap().try_into().unwrap()).unwrap(), signal).unwrap();
     let status = home.json(&["status"]);
     let leader = status["members"].as_array().unwrap().iter().find(|it| it["name"] == status["leader"]).unwrap();
     // With an endpoint, the command cannot see the state of the process.
     let identity = home.0.path().join("demo/client");
     let (address, identity) = (leader["address"].as_str().unwrap(), identity.to_str().unwrap());
-    signal("-STOP");
+    signal(Signal::STOP);
     let ran =
         home.run(&["member", "allow-stop", other, "--endpoint", address, "--identity", identity, "--timeout", "2s"]);
-    signal("-CONT");
+    signal(Signal::CONT);
     assert!(ran.stderr.contains("no majority would remain"), "{ran:?}");
 }
 

@@ -3,7 +3,7 @@
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::process::{Command, Stdio};
 
-use crate::common::{Home, Ran, raftctl, wait_until};
+use crate::common::{Home, Ran, has_program, raftctl, wait_until};
 
 fn portable(home: &Home, words: &[&str]) -> Command {
     let mut command = raftctl(home.0.path(), words);
@@ -26,6 +26,9 @@ fn running(home: &Home) -> Option<u64> {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "it needs /proc")]
 fn nodes_and_commands_end_with_the_process_that_has_started_them() {
+    if !has_program("ps") {
+        return;
+    }
     let home = Home::new();
     let mut start = portable(&home, &["cluster", "up", "--nodes", "1"]);
     let mut supervisor = start.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the binary runs");
@@ -60,6 +63,9 @@ fn nodes_and_commands_end_with_the_process_that_has_started_them() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "it needs /proc")]
 fn no_thread_of_a_node_lowers_its_priority() {
+    if !has_program("ps") {
+        return;
+    }
     let home = Home::new();
     ok(&home, &["cluster", "up", "-d", "--nodes", "1"]);
     let status: serde_json::Value = serde_json::from_str(&ok(&home, &["status", "-o", "json"])).expect("JSON");

@@ -6,7 +6,7 @@ use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::{Duration, SystemTime};
 
 use raftctl::inspect::log::Source;
@@ -14,6 +14,7 @@ use raftctl::inspect::moment::{Search, check_other_clock};
 use raftctl::raft::Index;
 use raftctl::storage::segment::SEGMENT_HEADER_BYTES;
 use raftctl::storage::snapshot_file;
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 use crate::applications::etcd::etcdctl;
@@ -400,7 +401,7 @@ fn an_interrupted_restore_says_what_it_has_changed() {
     let mut restore = command.stderr(Stdio::piped()).spawn().expect("it starts");
     let mut lines = BufReader::new(restore.stderr.take().expect("it is piped")).lines().map_while(Result::ok);
     assert!(lines.any(|line| line.starts_with("as of entry")), "the moment is shown before the cluster is asked");
-    assert!(Command::new("kill").arg(restore.id().to_string()).status().expect("it runs").success());
+    kill_process(Pid::from_child(&restore), Signal::TERM).expect("it runs");
     assert!(lines.any(|line| line.contains("nothing was changed")));
     assert_eq!(restore.wait().expect("it ends").code(), Some(130));
 }
