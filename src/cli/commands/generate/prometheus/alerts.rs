@@ -154,7 +154,7 @@ mod tests {
             ("only `helm test` and `--check`", only(Gate::HelmTest, Gate::Healthy)),
             ("only `--check`", only(Gate::Check, Gate::HelmTest)),
             ("the start of `cluster upgrade`", all(Gate::Upgrade)),
-            ("the permit to stop the last voter without such a problem", all(Gate::Permit)),
+            ("`member allow-stop`, if all other voters have this problem", all(Gate::Permit)),
             ("`/readyz` of the node", all(Gate::Readiness)),
             ("etcd's `/health` and `/readyz/data_corruption` of the node", all(Gate::Integrity)),
         ];
