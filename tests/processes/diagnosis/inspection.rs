@@ -222,15 +222,11 @@ fn every_file_of_a_node_is_known() {
     shell.ok("raftctl put colour green && raftctl snapshot save backup.snap");
     let node = home.0.path().join("demo/nodes/n1");
     wait_until("the node has saved its clients", || node.join("identity/clients.json").exists());
-    let printed = assert_prints(&mut shell, "raftctl inspect n1 -o json", 0, &["known-clients"]);
-    let lines: Vec<&str> = printed.lines().map(str::trim).collect();
-    for pair in lines.windows(2).filter(|pair| matches!(pair[1], r#""kind": "foreign","# | r#""kind": "other","#)) {
-        // The running node may just be replacing a declared file.
-        let replaced = pair[0].strip_suffix(r#".tmp","#).and_then(|path| path.rsplit('/').next());
-        let folders = [Folder::Node, Folder::Data, Folder::Identity];
-        let is_declared = |name| folders.into_iter().any(|folder| files::find(folder, name).is_some());
-        assert!(replaced.is_some_and(is_declared), "declare the file in layout/files.rs: {}", pair[0]);
-    }
+    // While the node replaces a file, it has a temporary one.
+    wait_until("layout/files.rs declares every file that `raftctl inspect n1` finds", || {
+        let printed = assert_prints(&mut shell, "raftctl inspect n1 -o json", 0, &["known-clients"]);
+        ["foreign", "other"].iter().all(|kind| !printed.contains(&format!(r#""kind": "{kind}""#)))
+    });
 }
 
 #[test]
