@@ -90,8 +90,7 @@ class Cluster:
         self.run("submit", "-f", "keys.jsonl")
 
     def start(self, name: str) -> None:
-        enter = 'echo $$ >"$0/cgroup.procs" && exec "$1" node --data-dir "$2"'
-        line = ["sh", "-c", enter, str(self.groups[name].path), str(self.binary), str(self.directory(name))]
+        line = self.groups[name].command(self.binary, "node", "--data-dir", self.directory(name))
         with (self.folder / f"{name}.log").open("a") as log:
             self.processes[name] = subprocess.Popen(line, stdout=log, stderr=log)
 

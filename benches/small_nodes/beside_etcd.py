@@ -101,8 +101,7 @@ def measure(binary: Path, folder: Path, mib: int, load: Callable[[bool], str]) -
     else:
         options = f"node --bootstrap --name n1 --listen 127.0.0.1:7101 --etcd {ADDRESS}"
     group = Group(f"raftctl-{folder.name}", mib)
-    joined = ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', str(group.path)]
-    command = [*joined, str(binary), *options.split(), "--data-dir", str(folder / "data")]
+    command = group.command(binary, *options.split(), "--data-dir", folder / "data")
     environment = os.environ | {"RAFTCTL_HOME": str(folder / "home")}
     node = subprocess.Popen(command, env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:

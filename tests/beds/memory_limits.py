@@ -27,6 +27,10 @@ class Group:
         if (self.path / f"memory.{swap}").exists():
             (self.path / f"memory.{swap}").write_text("0")
 
+    def command(self, *words: object) -> list[str]:
+        """A command line that runs these words in this group."""
+        return ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', str(self.path), *map(str, words)]
+
     def number(self, file: str, name: str) -> int:
         return int(dict(line.split() for line in (self.path / file).read_text().splitlines())[name])
 
