@@ -94,7 +94,13 @@ def check_out(system: Path) -> None:
     """Brings the checkout to this repository's last commit, and keeps its builds."""
     checkout = system / CHECKOUT[1:]
     git = ["git", "-c", f"safe.directory={checkout}", "-C", str(checkout)]
-    for words in [["init", "-q"], ["fetch", "-q", str(ROOT), "HEAD"], ["checkout", "-qf", "--detach", "FETCH_HEAD"]]:
+    # Without the refresh, git writes each file again whose owner has changed, and Cargo compiles everything again.
+    for words in [
+        ["init", "-q"],
+        ["fetch", "-q", str(ROOT), "HEAD"],
+        ["update-index", "-q", "--refresh"],
+        ["checkout", "-qf", "--detach", "FETCH_HEAD"],
+    ]:
         subprocess.run([*git, *words], check=True)
     if not inside(system, "chown -R user: /home/user /usr/local/cargo"):
         sys.exit("cannot give the checkout to the user")
