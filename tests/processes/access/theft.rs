@@ -7,6 +7,7 @@ use std::process::Command;
 use crate::common::{Bed, Home, Reader, free_address, wait_until};
 use crate::hosts::machines::BINARY;
 
+pub const FIRST_STEPS: &str = "docs/emergencies/stolen-machine.md";
 const OVER_SSH: &str = "docs/emergencies/stolen-over-ssh.md";
 pub const BY_HAND: &str = "docs/emergencies/stolen-by-hand.md";
 
@@ -79,6 +80,11 @@ fn a_stolen_host_is_locked_out() {
     reader.ok("raftctl cluster up prod.yaml && raftctl submit put colour green --cluster prod");
     steal_n3(&bed, &mut reader, "/var/lib/raftctl/prod");
     reader.ok("raftctl config set 'clients.app={role: client}' --cluster prod");
+    // The bed has one entry for all hosts, which the page would remove.
+    reader.ok(
+        r#"cp ~/.ssh/known_hosts all && for host in n1 n2 n3; do sed "s/^\*/$host/" all; done >~/.ssh/known_hosts"#,
+    );
+    reader.follow(FIRST_STEPS, &["## 1."]);
     reader.follow(OVER_SSH, &["## 1.", "## 2.", "## 3.", "## 6."]);
     for endpoint in ["10.0.0.1:7101", "10.0.0.2:7101"] {
         assert_copy_is_refused(&mut reader, endpoint);
@@ -88,6 +94,7 @@ fn a_stolen_host_is_locked_out() {
     assert!(record.contains("ops@n2") && !record.contains("ops@n3"), "{record}");
 
     // The file still lists the stolen host.
+    reader.ok("cp all ~/.ssh/known_hosts");
     bed.ok("on", &["n3"]);
     let (printed, code) = reader.run("raftctl cluster up prod.yaml");
     assert!(code != 0 && printed.join(" ").contains("trust ops@n3 again"), "{printed:#?}");
@@ -117,10 +124,10 @@ fn a_stolen_machine_with_the_shared_secret_is_locked_out_after_a_restore() {
 
 /// Replaces the cluster with one from a backup file, which the nodes without data join by themselves.
 fn restore_with_the_shared_secret(reader: &mut Reader) {
-    reader.ok("ssh n1 raftctl snapshot save backup.snap");
+    reader.replacements = vec![("n1$ ".into(), "$ ssh n1 ".into()), ("/srv/raft/n1".into(), "/srv/raft".into())];
+    reader.follow(FIRST_STEPS, &["### By hand"]);
     reader.ok("for host in n1 n2 n3; do ssh $host 'systemctl stop raftctl && mv /srv/raft /srv/old'; done");
     reader.ok("ssh n1 mv .local/state/raftctl/main old-state");
-    reader.replacements = vec![("n1$ ".into(), "$ ssh n1 ".into())];
     reader.follow("docs/emergencies/restore-by-hand.md", &["### With a shared secret"]);
     reader.replacements.clear();
     reader.follow("docs/deploy/shared-secret.md", &["## 2."]);

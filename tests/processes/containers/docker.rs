@@ -2,13 +2,17 @@
 
 use super::writer::{Writer, assert_lease_is_held, hold_lease};
 use super::{
-    PROJECT, RECOVERY, add_backup, begin_new_archive, go_back_to_an_earlier_moment, keep_leader, released_image, start,
+    PROJECT, add_backup, begin_new_archive, go_back_to_an_earlier_moment, keep_leader, released_image, start,
+    write_to_new_archive,
 };
-use crate::access::theft::{assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters};
+use crate::access::theft::{
+    FIRST_STEPS, assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters,
+};
 use crate::common::{Bed, Reader, wait_for, wait_until};
 use crate::durability::crashing_entry::{self, append_to_equal_logs};
 
 const DEPLOY: &str = "docs/deploy/compose.md";
+const RECOVERY: &str = "docs/emergencies/recover-with-compose.md";
 const RESTORE: &str = "docs/emergencies/restore-with-compose.md";
 const THEFT: &str = "docs/emergencies/stolen-with-compose.md";
 const RAFTCTL: &str = "docker exec demo-n1-1 raftctl";
@@ -68,6 +72,8 @@ fn a_stolen_copy_of_a_volume_is_locked_out_and_the_new_archive_is_restored() {
     reader.ok("mkdir stolen && docker cp demo-n1-1:/data/node/identity stolen/ && docker cp demo-n1-1:/etc/raftctl/secret stolen/");
     let second = endpoint(&mut reader, "n2");
     assert_copy_has_access(&mut reader, &second);
+    reader.follow(FIRST_STEPS, &["### With Docker Compose"]);
+    assert!(reader.ok("raftctl snapshot show backup.snap --items").contains("green"));
     keep_leader(&mut reader, RAFTCTL);
     reader.follow(THEFT, &["## 1.", "## 2.", "## 3."]);
     for node in ["n2", "n3"] {
@@ -83,6 +89,19 @@ fn a_stolen_copy_of_a_volume_is_locked_out_and_the_new_archive_is_restored() {
     reader.ok("docker compose down --volumes && echo '  restore: auto' >>raftctl.yaml");
     reader.follow(RESTORE, &["## Restore the newest state"]);
     wait_for_three_voters(&mut reader, RAFTCTL);
+
+    reader.ok("sed -i '/restore: auto/d' raftctl.yaml && raftctl generate compose raftctl.yaml --out . --force");
+    write_to_new_archive(&mut reader, RAFTCTL, "shape round");
+    lose_n1_and_n2(&mut reader);
+    reader.follow(RECOVERY, &["## 1.", "## 2.", "### With a continuous backup", "## 4.", "## 5."]);
+    assert_eq!(reader.ok(&format!("{RAFTCTL} get shape")), "round");
+}
+
+fn lose_n1_and_n2(reader: &mut Reader) {
+    reader.ok("docker compose exec n3 raftctl get colour --node n3");
+    reader.ok("docker rm --force demo-n1-1 demo-n2-1 demo-app-identity-1 && docker volume rm demo_n1 demo_n2");
+    reader.ok("docker compose up --detach n1 n2");
+    wait_until("n1 waits", || reader.run(&format!("sleep 1; {RAFTCTL} status")).0.concat().contains("no leader"));
 }
 
 #[test]
@@ -90,11 +109,8 @@ fn a_stolen_copy_of_a_volume_is_locked_out_and_the_new_archive_is_restored() {
 fn containers_are_recovered_from_one_surviving_volume_and_from_a_crashing_entry() {
     let Some((bed, mut reader)) = generate() else { return };
     start_with_application(&mut reader);
-    reader.ok("docker compose exec n3 raftctl get colour --node n3");
-    reader.ok("docker rm --force demo-n1-1 demo-n2-1 demo-app-identity-1 && docker volume rm demo_n1 demo_n2");
-    reader.ok("docker compose up --detach n1 n2");
-    wait_until("n1 waits", || reader.run(&format!("sleep 1; {RAFTCTL} status")).0.concat().contains("no leader"));
-    reader.follow(RECOVERY, &["## With Docker Compose"]);
+    lose_n1_and_n2(&mut reader);
+    reader.follow(RECOVERY, &["## 1.", "## 2.", "### With only the file", "## 4.", "## 5."]);
     wait_for_three_voters(&mut reader, RAFTCTL);
     wait_until("the survivor has an admin", || reader.run("docker exec demo-n3-1 raftctl token create").1 == 0);
 
@@ -116,9 +132,6 @@ fn crash_all_nodes(bed: &Bed, reader: &mut Reader) -> (String, &'static str) {
         wait_for_three_voters(reader, RAFTCTL);
         reader.ok("docker compose kill");
         let index = append_to_equal_logs(&directories);
-        for directory in &directories {
-            reader.ok(&format!("chown -R --reference='{0}' '{0}'", directory.display()));
-        }
         reader.ok("docker compose start n1 n2 n3");
         index
     });

@@ -1,19 +1,24 @@
 //! The generated manifest under a real kubelet, with RBAC.
 
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::writer::{Writer, assert_lease_is_held, hold_lease};
 use super::{
-    PROJECT, RECOVERY, add_backup, begin_new_archive, go_back_to_an_earlier_moment, image, keep_leader, released_image,
-    start,
+    PROJECT, add_backup, begin_new_archive, go_back_to_an_earlier_moment, image, keep_leader, released_image, start,
+    write_to_new_archive,
 };
-use crate::access::theft::{assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters};
+use crate::access::theft::{
+    FIRST_STEPS, assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters,
+};
 use crate::common::{Bed, Reader, released_binary, wait_for, wait_until};
+use crate::durability::crashing_entry::{self, append_to_equal_logs};
 
 mod from_git;
 
 const DEPLOY: &str = "docs/deploy/kubernetes.md";
 const OPERATE: &str = "docs/operate/kubernetes.md";
+const RECOVERY: &str = "docs/emergencies/recover-on-kubernetes.md";
 const RESTORE: &str = "docs/emergencies/restore-on-kubernetes.md";
 const THEFT: &str = "docs/emergencies/stolen-on-kubernetes.md";
 const RAFTCTL: &str = "kubectl exec demo-0 -- raftctl";
@@ -138,6 +143,8 @@ fn a_stolen_volume_is_locked_out_no_pod_joins_beyond_the_replicas_and_the_new_ar
     assert_cannot_join(&mut reader, "demo", "demo-3", &format!("demo-0={first}"), "its list of peers lacks demo-3");
     assert!(!reader.ok("kubectl logs demo-0").contains("other users"), "a mounted Secret needs no warning");
 
+    reader.follow(FIRST_STEPS, &["### On Kubernetes"]);
+    assert!(reader.ok("raftctl snapshot show backup.snap --items").contains("green"));
     keep_leader(&mut reader, RAFTCTL);
     let read_ca = r"kubectl get secret demo-app-identity -o jsonpath='{.data.ca\.pem}' | base64 -d";
     reader.follow(THEFT, &["## 1.", "## 2."]);
@@ -155,33 +162,61 @@ fn a_stolen_volume_is_locked_out_no_pod_joins_beyond_the_replicas_and_the_new_ar
     reader.follow(THEFT, &["## 6."]);
 
     go_back_to_an_earlier_moment(&mut reader, RESTORE, RAFTCTL);
+    write_to_new_archive(&mut reader, RAFTCTL, "shape round");
+    reader.ok("kubectl delete statefulset demo --cascade=foreground && kubectl delete pvc data-demo-{0..2}");
+    reader.ok("echo '  restore: auto' >>raftctl.yaml");
+    reader.follow(RESTORE, &["## Restore the newest state"]);
     wait_for_three_voters(&mut reader, RAFTCTL);
+    assert_eq!(reader.ok(&format!("{RAFTCTL} get shape")), "round");
 }
 
 #[test]
 #[ignore = "thorough"]
-fn pods_are_recovered_from_one_surviving_volume_and_from_a_file() {
+fn pods_are_recovered_from_one_surviving_volume_and_from_a_crashing_entry() {
     let Some((bed, mut reader)) = deploy() else { return };
     reader.follow(DEPLOY, &["## 4."]);
     reader.ok("kubectl exec demo-2 -- raftctl get colour --node demo-2");
-    reader.ok(
-        "kubectl delete pvc data-demo-0 data-demo-1 --wait=false && kubectl delete pod demo-0 demo-1 --grace-period=1",
-    );
+    reader.follow(RECOVERY, &["## 1."]);
     let plan = wait_for("the pods have a plan", || {
         let log = reader.ok("sleep 2; kubectl logs demo-2");
         let (_, proposal) = log.rsplit_once("demo-0: has no data")?;
         Some(proposal.split_once("demo-1: has no data")?.1.split_once("raftctl/recover=")?.1.lines().next()?.to_owned())
     });
     reader.replacements.push(("demo-2.3fa85f64.2.15".into(), plan));
-    reader.follow(RECOVERY, &["## On Kubernetes"]);
+    reader.follow(RECOVERY, &["## 2.", "## 3.", "## 4."]);
     wait_for_three_voters(&mut reader, RAFTCTL);
     assert_role_suffices(&bed);
 
-    reader.ok(&format!("{RAFTCTL} snapshot save - >backup.snap && sed -i s/client.default/client.demo2/ app.yaml"));
+    let (index, pod) = crash_all_pods(&bed, &mut reader);
+    let others = reader.replacements.len();
+    reader.replacements.extend([("1204".into(), index), (" demo-0 ".into(), format!(" {pod} "))]);
+    reader.follow(crashing_entry::PAGE, &["## On Kubernetes"]);
+    reader.replacements.truncate(others);
+    reader.ok("sed -i s/client.default/client.demo2/ app.yaml");
     reader.follow(RESTORE, &["## Restore a backup file"]);
     wait_for_three_voters(&mut reader, "kubectl exec -n demo2 demo-0 -- raftctl");
     reader.ok("kubectl get pvc data-demo-0 data-demo-1 data-demo-2");
     assert_role_suffices(&bed);
+}
+
+/// Returns the index of the fatal entry, and a pod whose container has stopped restarting its node.
+fn crash_all_pods(bed: &Bed, reader: &mut Reader) -> (String, &'static str) {
+    let pods = ["demo-0", "demo-1", "demo-2"];
+    let directories = pods.map(|pod| Path::new(volume(bed, reader, pod).trim_matches('\'')).join("node"));
+    let index = wait_for("the nodes end with equal logs", || {
+        wait_for_three_voters(reader, RAFTCTL);
+        reader.ok("kubectl delete statefulset demo --cascade=foreground");
+        let index = append_to_equal_logs(&directories);
+        reader.ok(
+            "raftctl generate kubernetes raftctl.yaml --image raftctl:0.6.0 --client-secret app | kubectl apply -f -",
+        );
+        index
+    });
+    let pod = wait_for("a container waits", || {
+        pods.into_iter()
+            .find(|pod| reader.run(&format!("kubectl logs {pod}")).0.concat().contains("the container waits"))
+    });
+    (index, pod)
 }
 
 #[test]

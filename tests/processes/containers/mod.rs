@@ -13,8 +13,6 @@ pub mod writer;
 
 const PROJECT: &str = env!("CARGO_MANIFEST_DIR");
 
-const RECOVERY: &str = "docs/emergencies/lost-quorum.md";
-
 /// A running bed and a shell on it, whose directory has the binary for images as `small`.
 fn start(kind: &'static str) -> Option<(Bed, Reader)> {
     let missing = Command::new(Path::new(PROJECT).join("tests/beds").join(kind)).arg("missing").output().unwrap();

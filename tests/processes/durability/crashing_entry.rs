@@ -1,6 +1,7 @@
 //! The way out when no node can apply an entry.
 
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use bytes::BytesMut;
 use raftctl::codec::{Kind, WriteBatch, append_record};
@@ -44,6 +45,15 @@ fn append_fatal_entry(mut journal: Journal, found: &Recovered, wall_ms: u64) {
 
 /// If the logs of these stopped nodes are equal, appends a fatal entry to each, and returns its index.
 pub fn append_to_equal_logs(nodes: &[PathBuf]) -> Option<String> {
+    let index = append_if_equal(nodes);
+    // The nodes may run as another user, and opening a log can create files.
+    for node in nodes {
+        assert!(Command::new("chown").args(["-R", "--reference"]).args([node, node]).status().unwrap().success());
+    }
+    index
+}
+
+fn append_if_equal(nodes: &[PathBuf]) -> Option<String> {
     let logs: Vec<_> = nodes.iter().map(|node| open(node)).collect();
     let end = |found: &Recovered| (found.last_check, found.hard_state.term);
     let logs = logs.iter().all(|(_, found)| end(found) == end(&logs[0].1)).then_some(logs)?;
@@ -79,20 +89,25 @@ fn rehearse(nodes: usize, backup: &str, headings: &[&str]) {
     {
         reader.replacements.push((shown.to_owned(), own.to_owned()));
     }
-    // The section for SSH has the restores from an archive and from a file.
+    // The section for SSH has the restore from an archive.
     reader.replacements.push(("up prod.yaml".into(), "up -d prod.yaml".into()));
     reader.follow(PAGE, &["### 1. Copy"]);
     for command in ["cluster start", "status", "cluster logs"] {
         assert_prints(reader, &format!("raftctl {command}"), &format!("has crashed while applying entry {index}"));
     }
     reader.ok(&format!("raftctl cluster down && raftctl log show n1 --index {index}"));
+    reader.replacements.extend(
+        [("n1$ ", "$ "), ("/srv/raft", "$RAFTCTL_HOME/prod/nodes")].map(|(shown, own)| (shown.into(), own.into())),
+    );
+    reader.follow(PAGE, &["## By hand"]);
+    assert!(reader.ok("raftctl snapshot show backup.snap --items").contains("green"));
     reader.follow(PAGE, headings);
 }
 
 #[test]
 #[ignore = "thorough"]
 fn the_guide_returns_to_the_state_in_the_directories() {
-    rehearse(3, "", &["### 2. Restore the copies", "### Or restore the copies"]);
+    rehearse(3, "", &["### 2. Restore the copies"]);
 }
 
 #[test]

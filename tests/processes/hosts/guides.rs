@@ -9,7 +9,8 @@ use serde_json::json;
 
 use super::machines::{BINARY, Machines, assert_has, install};
 use crate::access::theft::{self, assert_copy_is_refused, steal_n3};
-use crate::common::{Pipe, Reader, wait_until};
+use crate::common::{Pipe, Reader, wait_for, wait_until};
+use crate::durability::crashing_entry::{self, append_to_equal_logs};
 
 const DEPLOY: &str = "docs/deploy/ssh.md";
 const MEMBERS: &str = "docs/operate/members.md";
@@ -17,6 +18,9 @@ const UPGRADE: &str = "docs/operate/upgrade.md";
 const REBOOT: &str = "docs/operate/reboot.md";
 const BY_HAND: &str = "docs/deploy/by-hand.md";
 const LOST_QUORUM: &str = "docs/emergencies/lost-quorum.md";
+const DAMAGED_NODE: &str = "docs/emergencies/damaged-node.md";
+const RECOVERY_BY_HAND: &str = "docs/emergencies/recover-by-hand.md";
+const RESTORE: &str = "docs/emergencies/restore-a-backup.md";
 const RESTORE_BY_HAND: &str = "docs/emergencies/restore-by-hand.md";
 
 /// Pause between two writes, which leaves the processors to the cluster.
@@ -62,13 +66,26 @@ fn the_guides_for_emergencies_work_one_after_the_other() {
     the_guide_for_a_restore_ends_with_three_voters(&machines, &mut reader);
     reader.ok("cp -rp identities/app app");
     the_guide_for_a_damaged_node_ends_with_three_voters(&machines, &mut reader);
+    the_guide_for_a_crashing_entry_ends_with_three_voters(&machines, &mut reader);
+    reader.ok("cp -p identities/app/* app");
     the_guide_for_a_lost_quorum_ends_with_the_data_in_a_new_cluster(&machines, &mut reader);
 }
 
 fn the_guide_for_a_restore_ends_with_three_voters(machines: &Machines, reader: &mut Reader) {
     reader.ok("raftctl config set 'clients.app={role: client}' --cluster prod");
-    reader.ok("raftctl snapshot save backup.snap --cluster prod && raftctl cluster down prod --purge --yes");
-    reader.follow("docs/emergencies/restore-a-backup.md", &["### From a backup file", "## 3."]);
+    reader.ok("raftctl get colour --node n1 --cluster prod");
+    reader.follow(theft::FIRST_STEPS, &["### Over SSH"]);
+    let others = reader.replacements.len();
+    for host in ["n1", "n2", "n3"] {
+        reader.replacements.push(("n1".into(), host.into()));
+        reader.follow(RESTORE, &["## 1."]);
+        reader.replacements.truncate(others);
+    }
+    // The old data is still on the hosts, so the page asks for `--fresh`.
+    assert_has(&reader.run("raftctl cluster up prod.yaml --restore backup.snap").0.concat(), &["E0219"]);
+    reader.replacements.push(("--restore backup.snap".into(), "--restore backup.snap --fresh --yes".into()));
+    reader.follow(RESTORE, &["### From a backup file", "## 3."]);
+    machines.on(2, "test -s /var/lib/prod-old/data/hard_state");
     assert_eq!(machines.status()["voters"], 3);
 }
 
@@ -86,7 +103,21 @@ fn the_guide_for_a_lost_quorum_ends_with_the_data_in_a_new_cluster(machines: &Ma
 
 fn the_guide_for_a_damaged_node_ends_with_three_voters(machines: &Machines, reader: &mut Reader) {
     machines.on(2, "systemctl stop raftctl-prod-n2; truncate -s 0 /var/lib/raftctl/prod/data/hard_state");
-    reader.follow("docs/emergencies/damaged-node.md", &["## Over SSH"]);
+    reader.follow(DAMAGED_NODE, &["## Over SSH"]);
+    assert_eq!(machines.status()["voters"], 3);
+}
+
+fn the_guide_for_a_crashing_entry_ends_with_three_voters(machines: &Machines, reader: &mut Reader) {
+    let directories = [1, 2, 3].map(|host| machines.file(host, "/var/lib/raftctl/prod"));
+    let index = wait_for("the nodes end with equal logs", || {
+        reader.ok("raftctl cluster start --wait healthy --cluster prod && raftctl cluster down prod");
+        append_to_equal_logs(&directories)
+    });
+    // Nothing announces the first crash, so this start may still succeed.
+    reader.run("raftctl cluster start --cluster prod --timeout 10s");
+    wait_until("a node crashes", || machines.on(1, "journalctl -u raftctl-prod-n1").contains("E0766"));
+    reader.replacements.push(("1204".into(), index));
+    reader.follow(crashing_entry::PAGE, &["### Copy the directories", "### Or restore the copies"]);
     assert_eq!(machines.status()["voters"], 3);
 }
 
@@ -104,15 +135,17 @@ fn a_cluster_that_was_set_up_by_hand_is_recovered_and_restored_and_locks_out_a_t
     wait_until("status names the way on", || machines.ssh(1, "raftctl status").stdout.contains("explain E0701"));
     assert_has(&machines.ssh(1, "raftctl submit put colour red --timeout 2s").stderr, &["explain E0701"]);
     assert_has(&machines.on(1, "raftctl explain E0701"), &["partition", "--help"]);
-    reader.follow(LOST_QUORUM, &["### 1. Make a plan", "### 2. Start the new cluster", "### 3. Join"]);
-    repeat_for_n3(&mut reader, LOST_QUORUM, "### 3. Join");
-    reader.follow(LOST_QUORUM, &["### 4. Reconnect"]);
+    reader.follow(RECOVERY_BY_HAND, &["## 1.", "## 2.", "## 3."]);
+    repeat_for_n3(&mut reader, RECOVERY_BY_HAND, "## 3.");
+    reader.follow(RECOVERY_BY_HAND, &["## 4."]);
     assert_they_serve(&machines);
 
     machines.on(1, "raftctl config set 'clients.app={role: client}'; raftctl snapshot save backup.snap");
-    for host in 1..=3 {
-        machines.on(host, &format!("systemctl disable --now raftctl-prod-recovered-n{host}"));
-        machines.on(host, "mv /srv/raft /srv/old; mv .local/state/raftctl old-state");
+    let others = reader.replacements.len();
+    for host in ["n1", "n2", "n3"] {
+        reader.replacements.extend([("prod-n1".into(), "prod-recovered-n1".into()), ("n1".into(), host.into())]);
+        reader.follow(RESTORE_BY_HAND, &["## 1."]);
+        reader.replacements.truncate(others);
     }
     reader.follow(RESTORE_BY_HAND, &["### Without a shared secret"]);
     repeat_for_n3(&mut reader, RESTORE_BY_HAND, "Join each other machine");
@@ -120,10 +153,20 @@ fn a_cluster_that_was_set_up_by_hand_is_recovered_and_restored_and_locks_out_a_t
     assert_they_serve(&machines);
 
     steal_n3(&machines.bed, &mut reader, "/srv/raft/n3");
-    reader.follow(theft::BY_HAND, &["### Without a shared secret", "## 2.", "## 3.", "## 6."]);
+    reader.follow(theft::BY_HAND, &["### List", "### Without a shared secret", "## 2.", "## 3.", "## 6."]);
     for endpoint in ["10.0.0.1:7101", "10.0.0.2:7101"] {
         assert_copy_is_refused(&mut reader, endpoint);
     }
+    begin_new_archive_by_hand(&machines, &mut reader);
+}
+
+/// The hosts share no directory, so only n1 gets the settings, and leads while the archive is checked.
+fn begin_new_archive_by_hand(machines: &Machines, reader: &mut Reader) {
+    let file = "{cluster: prod, nodes: 2, backup: {to: /srv/raft/n1/store, key_file: backup-2.key}}";
+    machines.on(1, &format!("mkdir /srv/raft/n1/store && echo '{file}' >prod.yaml"));
+    reader.replacements.push(("--wait writable".into(), "--wait writable && raftctl leader transfer --to n1".into()));
+    reader.follow(theft::BY_HAND, &["## 4."]);
+    assert_has(&machines.on(1, "raftctl snapshot show /srv/raft/n1/store --key-file backup-2.key --items"), &["green"]);
 }
 
 /// The page shows how n2 joins, and the reader repeats that for n3.
@@ -137,7 +180,10 @@ fn repeat_for_n3(reader: &mut Reader, page: &str, heading: &str) {
 #[test]
 #[ignore = "thorough"]
 fn nodes_that_were_set_up_by_hand_leave_with_their_own_certificates() {
-    let Some((machines, _reader)) = set_up_by_hand() else { return };
+    let Some((machines, mut reader)) = set_up_by_hand() else { return };
+    machines.on(2, "systemctl stop raftctl-prod-n2; echo damage > /srv/raft/n2/data/hard_state");
+    reader.follow(DAMAGED_NODE, &["## By hand"]);
+    assert_they_serve(&machines);
     the_advice_for_a_node_ends_with_its_service_running(&machines);
     let asked = machines.ssh(3, "raftctl cluster down prod --purge").stderr;
     assert_has(&asked, &["n3 is still a member (raftctl leave n3 removes it)"]);
@@ -169,7 +215,7 @@ fn operator(machines: &Machines) -> Reader {
     let mut reader = machines.bed.reader();
     reader.ok("export PATH=$PWD/bin:$PATH USER=ann RAFTCTL_HOME=$PWD/ann RAFTCTL_TIMEOUT=120s");
     // A line such as `n1$ COMMAND` is typed on that host.
-    for page in [BY_HAND, LOST_QUORUM, RESTORE_BY_HAND] {
+    for page in [BY_HAND, DAMAGED_NODE, RECOVERY_BY_HAND, RESTORE_BY_HAND, theft::BY_HAND] {
         let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(page)).unwrap();
         for (host, line) in text.lines().filter_map(|line| line.split_once("$ ")).filter(|(host, _)| !host.is_empty()) {
             let typed = format!("\n$ ssh {host} 'export RAFTCTL_TIMEOUT=120s; {line}'\n");

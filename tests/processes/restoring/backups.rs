@@ -143,3 +143,18 @@ fn the_guides_to_saving_and_restoring_a_backup_work_as_typed_and_keep_it_private
     reader.follow("docs/emergencies/restore-a-backup.md", &["### From a backup file", "## 3."]);
     reader.follow("docs/reference/restores.md", &["## From directories"]);
 }
+
+#[test]
+#[ignore = "thorough"]
+fn the_guide_for_a_lost_quorum_restores_a_local_cluster_from_its_survivor() {
+    let home = Home::new();
+    let mut reader = home.reader();
+    reader.ok("echo '{cluster: prod, nodes: 3, clients: {app: {role: client}}}' >prod.yaml");
+    reader.ok("raftctl cluster up -d prod.yaml && raftctl cert issue --name app --out app");
+    reader.ok("raftctl put colour green && raftctl get colour --node n1");
+    reader.ok(r#"raftctl cluster kill n2 n3 && rm -r "$RAFTCTL_HOME"/prod/nodes/n{2,3}"#);
+    let stand_ins = [("~/.local/state/raftctl", "$RAFTCTL_HOME"), ("--fresh", "--fresh --yes")];
+    reader.replacements.extend(stand_ins.map(|(shown, own)| (shown.to_owned(), own.to_owned())));
+    reader.follow("docs/emergencies/lost-quorum.md", &["## On your own machine"]);
+    assert_eq!(home.json(&["status"])["voters"], 3);
+}
