@@ -7,7 +7,8 @@ use std::process::Command;
 use crate::common::{Bed, Home, Reader, free_address, wait_until};
 use crate::hosts::machines::BINARY;
 
-pub const FIRST_STEPS: &str = "docs/emergencies/stolen-machine.md";
+pub const NEW_CLUSTER: &str = "docs/emergencies/stolen-new-cluster.md";
+const FIRST_STEPS: &str = "docs/emergencies/stolen-machine.md";
 const OVER_SSH: &str = "docs/emergencies/stolen-over-ssh.md";
 pub const BY_HAND: &str = "docs/emergencies/stolen-by-hand.md";
 
@@ -125,7 +126,8 @@ fn a_stolen_machine_with_the_shared_secret_is_locked_out_after_a_restore() {
 /// Replaces the cluster with one from a backup file, which the nodes without data join by themselves.
 fn restore_with_the_shared_secret(reader: &mut Reader) {
     reader.replacements = vec![("n1$ ".into(), "$ ssh n1 ".into()), ("/srv/raft/n1".into(), "/srv/raft".into())];
-    reader.follow(FIRST_STEPS, &["### By hand"]);
+    reader.follow(NEW_CLUSTER, &["### By hand"]);
+    reader.ok("ssh n1 mv n1.snap backup.snap");
     reader.ok("for host in n1 n2 n3; do ssh $host 'systemctl stop raftctl && mv /srv/raft /srv/old'; done");
     reader.ok("ssh n1 mv .local/state/raftctl/main old-state");
     reader.follow("docs/emergencies/restore-by-hand.md", &["### With a shared secret"]);

@@ -6,7 +6,7 @@ use super::{
     write_to_new_archive,
 };
 use crate::access::theft::{
-    FIRST_STEPS, assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters,
+    NEW_CLUSTER, assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters,
 };
 use crate::common::{Bed, Reader, wait_for, wait_until};
 use crate::durability::crashing_entry::{self, append_to_equal_logs};
@@ -72,8 +72,8 @@ fn a_stolen_copy_of_a_volume_is_locked_out_and_the_new_archive_is_restored() {
     reader.ok("mkdir stolen && docker cp demo-n1-1:/data/node/identity stolen/ && docker cp demo-n1-1:/etc/raftctl/secret stolen/");
     let second = endpoint(&mut reader, "n2");
     assert_copy_has_access(&mut reader, &second);
-    reader.follow(FIRST_STEPS, &["### With Docker Compose"]);
-    assert!(reader.ok("raftctl snapshot show backup.snap --items").contains("green"));
+    reader.follow(NEW_CLUSTER, &["### With Docker Compose"]);
+    assert!(reader.ok("raftctl snapshot show n1.snap --items").contains("green"));
     keep_leader(&mut reader, RAFTCTL);
     reader.follow(THEFT, &["## 1.", "## 2.", "## 3."]);
     for node in ["n2", "n3"] {

@@ -9,7 +9,7 @@ use super::{
     write_to_new_archive,
 };
 use crate::access::theft::{
-    FIRST_STEPS, assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters,
+    NEW_CLUSTER, assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters,
 };
 use crate::common::{Bed, Reader, released_binary, wait_for, wait_until};
 use crate::durability::crashing_entry::{self, append_to_equal_logs};
@@ -143,8 +143,8 @@ fn a_stolen_volume_is_locked_out_no_pod_joins_beyond_the_replicas_and_the_new_ar
     assert_cannot_join(&mut reader, "demo", "demo-3", &format!("demo-0={first}"), "its list of peers lacks demo-3");
     assert!(!reader.ok("kubectl logs demo-0").contains("other users"), "a mounted Secret needs no warning");
 
-    reader.follow(FIRST_STEPS, &["### On Kubernetes"]);
-    assert!(reader.ok("raftctl snapshot show backup.snap --items").contains("green"));
+    reader.follow(NEW_CLUSTER, &["### On Kubernetes"]);
+    assert!(reader.ok("raftctl snapshot show demo-0.snap --items").contains("green"));
     keep_leader(&mut reader, RAFTCTL);
     let read_ca = r"kubectl get secret demo-app-identity -o jsonpath='{.data.ca\.pem}' | base64 -d";
     reader.follow(THEFT, &["## 1.", "## 2."]);

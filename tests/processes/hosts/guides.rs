@@ -74,7 +74,8 @@ fn the_guides_for_emergencies_work_one_after_the_other() {
 fn the_guide_for_a_restore_ends_with_three_voters(machines: &Machines, reader: &mut Reader) {
     reader.ok("raftctl config set 'clients.app={role: client}' --cluster prod");
     reader.ok("raftctl get colour --node n1 --cluster prod");
-    reader.follow(theft::FIRST_STEPS, &["### Over SSH"]);
+    reader.follow(theft::NEW_CLUSTER, &["### Over SSH"]);
+    reader.ok("raftctl snapshot verify *.snap && mv n1.snap backup.snap");
     let others = reader.replacements.len();
     for host in ["n1", "n2", "n3"] {
         reader.replacements.push(("n1".into(), host.into()));
