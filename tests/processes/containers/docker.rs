@@ -93,7 +93,7 @@ fn a_stolen_copy_of_a_volume_is_locked_out_and_the_new_archive_is_restored() {
     reader.ok("sed -i '/restore: auto/d' raftctl.yaml && raftctl generate compose raftctl.yaml --out . --force");
     write_to_new_archive(&mut reader, RAFTCTL, "shape round");
     lose_n1_and_n2(&mut reader);
-    reader.follow(RECOVERY, &["## 1.", "## 2.", "### With a continuous backup", "## 4.", "## 5."]);
+    reader.follow(RECOVERY, &["## 1.", "## 2.", "### From the continuous backup", "## 4.", "## 5."]);
     assert_eq!(reader.ok(&format!("{RAFTCTL} get shape")), "round");
 }
 
@@ -110,7 +110,7 @@ fn containers_are_recovered_from_one_surviving_volume_and_from_a_crashing_entry(
     let Some((bed, mut reader)) = generate() else { return };
     start_with_application(&mut reader);
     lose_n1_and_n2(&mut reader);
-    reader.follow(RECOVERY, &["## 1.", "## 2.", "### With only the file", "## 4.", "## 5."]);
+    reader.follow(RECOVERY, &["## 1.", "## 2.", "### From the file", "## 4.", "## 5."]);
     wait_for_three_voters(&mut reader, RAFTCTL);
     wait_until("the survivor has an admin", || reader.run("docker exec demo-n3-1 raftctl token create").1 == 0);
 
