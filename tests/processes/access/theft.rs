@@ -130,7 +130,8 @@ fn restore_with_the_shared_secret(reader: &mut Reader) {
     reader.ok("ssh n1 mv n1.snap backup.snap");
     reader.ok("for host in n1 n2 n3; do ssh $host 'systemctl stop raftctl && mv /srv/raft /srv/old'; done");
     reader.ok("ssh n1 mv .local/state/raftctl/main old-state");
-    reader.follow("docs/emergencies/restore-by-hand.md", &["### With a shared secret"]);
+    reader.replacements.push(("--new-cluster prod".into(), "--new-cluster main".into()));
+    reader.follow("docs/emergencies/restore-by-hand.md", &["### From a backup file"]);
     reader.replacements.clear();
     reader.follow("docs/deploy/shared-secret.md", &["## 2."]);
     wait_for_three_voters(reader, "ssh n3 raftctl");

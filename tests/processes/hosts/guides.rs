@@ -148,9 +148,9 @@ fn a_cluster_that_was_set_up_by_hand_is_recovered_and_restored_and_locks_out_a_t
         reader.follow(RESTORE_BY_HAND, &["## 1."]);
         reader.replacements.truncate(others);
     }
-    reader.follow(RESTORE_BY_HAND, &["### Without a shared secret"]);
+    reader.follow(RESTORE_BY_HAND, &["### From a backup file", "### Without a shared secret"]);
     repeat_for_n3(&mut reader, RESTORE_BY_HAND, "Join each other machine");
-    reader.follow(RESTORE_BY_HAND, &["## 3."]);
+    reader.follow(RESTORE_BY_HAND, &["## 5."]);
     assert_they_serve(&machines);
 
     steal_n3(&machines.bed, &mut reader, "/srv/raft/n3");
@@ -159,6 +159,12 @@ fn a_cluster_that_was_set_up_by_hand_is_recovered_and_restored_and_locks_out_a_t
         assert_copy_is_refused(&mut reader, endpoint);
     }
     begin_new_archive_by_hand(&machines, &mut reader);
+
+    machines.on(1, "rm -r /srv/raft-old raftctl-old");
+    let stand_ins = [("s3://backups/raftctl", "/srv/raft-old/n1/store"), ("backup.key", "backup-2.key")];
+    reader.replacements.extend(stand_ins.map(|(shown, own)| (shown.to_owned(), own.to_owned())));
+    reader.follow(RESTORE_BY_HAND, &["## 1.", "### From a continuous backup"]);
+    assert_has(&machines.on(1, "raftctl log state /srv/raft/n1"), &["green"]);
 }
 
 /// The hosts share no directory, so only n1 gets the settings, and leads while the archive is checked.
