@@ -54,7 +54,7 @@ case $target in
 esac
 if [[ $target == *-apple-* && -z ${SDKROOT-} ]]; then
     # Apple's licence forbids to copy its libraries to other systems. The linker needs only the names in them: those with
-    # which raftctl reads the certificates of authorities that the Mac trusts.
+    # which raftctl reads the certificates of authorities that the Mac trusts, and chrono reads its time zone.
     frameworks=$PWD/target/frameworks
     stub() {
         mkdir -p "$frameworks/$1.framework"
@@ -72,6 +72,7 @@ TBD
     stub CoreFoundation "_CFArrayCreate, _CFArrayGetCount, _CFArrayGetValueAtIndex, _CFDataGetBytePtr, _CFDataGetLength,
         _CFDictionaryGetValueIfPresent, _CFEqual, _CFNumberGetValue, _CFRelease, _CFRetain,
         _CFStringCreateWithBytesNoCopy, _CFStringGetBytes, _CFStringGetCStringPtr, _CFStringGetLength,
+        _CFTimeZoneCopySystem, _CFTimeZoneGetName, _CFTimeZoneResetSystem,
         _kCFAllocatorDefault, _kCFAllocatorNull, _kCFTypeArrayCallBacks"
     stub Security "_SecCertificateCopyData, _SecCopyErrorMessageString, _SecTrustSettingsCopyCertificates,
         _SecTrustSettingsCopyTrustSettings"
