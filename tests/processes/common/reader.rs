@@ -91,6 +91,14 @@ impl Reader {
         }
     }
 
+    /// `follow` with further replacements, which hold only for these sections.
+    pub fn follow_with(&mut self, page: &str, headings: &[&str], replacements: &[(&str, &str)]) {
+        let others = self.replacements.len();
+        self.replacements.extend(replacements.iter().map(|(shown, own)| (shown.to_string(), own.to_string())));
+        self.follow(page, headings);
+        self.replacements.truncate(others);
+    }
+
     /// Returns whether the block held commands or a file.
     fn follow_block(&mut self, page: &str, block: &str) -> bool {
         if let Some(commands) = block.strip_prefix("$ ") {

@@ -188,10 +188,11 @@ fn pods_are_recovered_from_one_surviving_volume_and_from_a_crashing_entry() {
     assert_role_suffices(&bed);
 
     let (index, pod) = crash_all_pods(&bed, &mut reader);
-    let others = reader.replacements.len();
-    reader.replacements.extend([("1204".into(), index), (" demo-0 ".into(), format!(" {pod} "))]);
-    reader.follow(crashing_entry::PAGE, &["## On Kubernetes"]);
-    reader.replacements.truncate(others);
+    reader.follow_with(
+        crashing_entry::PAGE,
+        &["## On Kubernetes"],
+        &[("1204", &index), (" demo-0 ", &format!(" {pod} "))],
+    );
     reader.ok("sed -i s/client.default/client.demo2/ app.yaml");
     reader.follow(RESTORE, &["## Restore a backup file"]);
     wait_for_three_voters(&mut reader, "kubectl exec -n demo2 demo-0 -- raftctl");

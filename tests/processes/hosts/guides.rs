@@ -76,11 +76,8 @@ fn the_guide_for_a_restore_ends_with_three_voters(machines: &Machines, reader: &
     reader.ok("raftctl get colour --node n1 --cluster prod");
     reader.follow(theft::NEW_CLUSTER, &["### Over SSH"]);
     reader.ok("raftctl snapshot verify *.snap && mv n1.snap backup.snap");
-    let others = reader.replacements.len();
     for host in ["n1", "n2", "n3"] {
-        reader.replacements.push(("n1".into(), host.into()));
-        reader.follow(RESTORE, &["## 1."]);
-        reader.replacements.truncate(others);
+        reader.follow_with(RESTORE, &["## 1."], &[("n1", host)]);
     }
     // The old data is still on the hosts, so the page asks for `--fresh`.
     assert_has(&reader.run("raftctl cluster up prod.yaml --restore backup.snap").0.concat(), &["E0219"]);
@@ -142,11 +139,8 @@ fn a_cluster_that_was_set_up_by_hand_is_recovered_and_restored_and_locks_out_a_t
     assert_they_serve(&machines);
 
     machines.on(1, "raftctl config set 'clients.app={role: client}'; raftctl snapshot save backup.snap");
-    let others = reader.replacements.len();
     for host in ["n1", "n2", "n3"] {
-        reader.replacements.extend([("prod-n1".into(), "prod-recovered-n1".into()), ("n1".into(), host.into())]);
-        reader.follow(RESTORE_BY_HAND, &["## 1."]);
-        reader.replacements.truncate(others);
+        reader.follow_with(RESTORE_BY_HAND, &["## 1."], &[("prod-n1", "prod-recovered-n1"), ("n1", host)]);
     }
     reader.follow(RESTORE_BY_HAND, &["### From a backup file", "### Without a shared secret"]);
     repeat_for_n3(&mut reader, RESTORE_BY_HAND, "Join each other machine");
@@ -162,8 +156,7 @@ fn a_cluster_that_was_set_up_by_hand_is_recovered_and_restored_and_locks_out_a_t
 
     machines.on(1, "rm -r /srv/raft-old raftctl-old");
     let stand_ins = [("s3://backups/raftctl", "/srv/raft-old/n1/store"), ("backup.key", "backup-2.key")];
-    reader.replacements.extend(stand_ins.map(|(shown, own)| (shown.to_owned(), own.to_owned())));
-    reader.follow(RESTORE_BY_HAND, &["## 1.", "### From a continuous backup"]);
+    reader.follow_with(RESTORE_BY_HAND, &["## 1.", "### From a continuous backup"], &stand_ins);
     assert_has(&machines.on(1, "raftctl log state /srv/raft/n1"), &["green"]);
 }
 
@@ -178,10 +171,7 @@ fn begin_new_archive_by_hand(machines: &Machines, reader: &mut Reader) {
 
 /// The page shows how n2 joins, and the reader repeats that for n3.
 fn repeat_for_n3(reader: &mut Reader, page: &str, heading: &str) {
-    let others = reader.replacements.len();
-    reader.replacements.extend([("n2".into(), "n3".into()), ("10.0.0.2".into(), "10.0.0.3".into())]);
-    reader.follow(page, &[heading]);
-    reader.replacements.truncate(others);
+    reader.follow_with(page, &[heading], &[("n2", "n3"), ("10.0.0.2", "10.0.0.3")]);
 }
 
 #[test]
