@@ -88,7 +88,8 @@ impl World {
     }
 
     fn wanted_writes(&self) -> Set {
-        union(self.originals().filter(|(_, one)| !one.is_purged).map(|(at, _)| self.writes_in(at))) & !self.given_up
+        let kept = self.originals().filter(|(_, one)| !one.is_purged);
+        union(kept.map(|(at, folder)| self.writes_in(at) & !folder.given_up)) & !self.given_up
     }
 
     pub(super) fn archived_changes(&self, counts: impl Fn(usize) -> bool) -> Set {

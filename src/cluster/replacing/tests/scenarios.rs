@@ -44,6 +44,23 @@ fn an_empty_cluster_starts_after_the_purge_of_the_last_generation() {
 }
 
 #[test]
+fn an_archive_stays_given_up_although_the_kept_cluster_has_not_archived_a_shared_write() {
+    let steps = [
+        Connect(0, Link::OnlyAccess),
+        Commit(0, Write),
+        Isolate(0, Leader(Write)),
+        Insist(Hosts.wants(Recover(0, None))),
+        Resume(0),
+        Keep(0),
+        Lose(0),
+        Lose(1),
+    ];
+    expect(&steps, Hosts.wants(RestoreFolder(0, 0)), "successor from backup 0");
+    let mut world = Run { place: Hosts, version: Version::Current, steps: steps.to_vec() }.play();
+    assert!(world.begin(RESTORE).is_none(), "the two folders mark each other, so the operator must choose");
+}
+
+#[test]
 fn a_preview_that_was_restored_twice_and_purged_leaves_production() {
     let preview = Insist(Preview.wants(Automatic));
     expect(&[preview, preview, Purge(2)], Pods.wants(Automatic), "successor from backup 0");

@@ -74,6 +74,8 @@ pub(super) struct Folder {
     pub is_purged: bool,
     pub is_split: bool,
     pub is_readable: bool,
+    /// What it had when the operator kept another cluster. That one may lose these writes before it archives them.
+    pub given_up: Set,
 }
 
 pub(super) struct Cluster {
@@ -177,6 +179,7 @@ impl Cluster {
             is_purged: false,
             is_split: false,
             is_readable: true,
+            given_up: 0,
         });
         folder.is_split |= folder.log.last().is_some_and(|last| self.log.get(folder.log.len() - 1) != Some(last));
         if folder.is_split {
@@ -431,6 +434,10 @@ impl World {
         entry.config.decided_at = entry.number;
         entry.settled |= self.archived_changes(|_| true);
         self.given_up |= shown & !entry.writes;
+        let others = self.clusters.iter_mut().enumerate().filter(|(other, _)| *other != at);
+        for folder in others.filter_map(|(_, cluster)| cluster.folder.as_mut()) {
+            folder.given_up |= shown & end(&folder.log).writes;
+        }
         self.clusters[at].log.push(entry);
         self.judge_keeping(at);
     }
