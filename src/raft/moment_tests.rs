@@ -731,7 +731,10 @@ fn an_entry_that_contradicts_what_cannot_change_is_fatal() {
             "{second:?} after {first:?}"
         );
     }
-    for (entries, fatal) in [(&[2, 3, 3], true), (&[2, 2, 3], false)] {
+    // An append may end after the commit index, at it, or before it.
+    let fatal = [&[2, 3, 3][..], &[2, 3], &[3]].map(|entries| (entries, true));
+    let harmless = [&[2, 2, 3][..], &[2, 2], &[2]].map(|entries| (entries, false));
+    for (entries, fatal) in fatal.into_iter().chain(harmless) {
         let mut core = node(3, &[2, 2, 2], hard_state, Options::default());
         hear(&mut core, 2, Term(4), append(LogId::new(3, 2), &[], 3));
         deliver(&mut core, NOW, 2, Term(4), append(LogId::new(1, 1), entries, 3));

@@ -557,11 +557,12 @@ impl Core {
     fn append_entries(&mut self, from: NodeId, append: Append) -> Result<AppendOutcome, Fault> {
         let Append { prev, entries, commit, .. } = append;
         let end = Index(prev.index.0 + entries.len());
-        let own_term = self.log.term_at(prev.index);
         // Every leader holds what is committed (I4). If this one does not, something is broken that truncating the log
-        // would only make worse (R33).
-        if prev.index <= self.commit && own_term.is_some_and(|own_term| own_term != prev.term) {
-            let what = format!("leader {} has {prev} where another entry is committed", self.config().name_of(from));
+        // would only make worse (R33). The last entry stands for the others of an append that brings nothing new.
+        let is_contradiction =
+            |id: &LogId| id.index <= self.commit && self.log.term_at(id.index).is_some_and(|own| own != id.term);
+        if let Some(id) = [prev].into_iter().chain(entries.last_id()).find(is_contradiction) {
+            let what = format!("leader {} has {id} where another entry is committed", self.config().name_of(from));
             return Err(Fault::Invariant { what });
         }
         if end <= self.commit {
@@ -572,7 +573,7 @@ impl Core {
         }
         // The log is too short, or has another leader's entry there. The hint saves the leader from trying one entry
         // after the other (R34).
-        if prev.index >= self.commit && own_term != Some(prev.term) {
+        if prev.index >= self.commit && self.log.term_at(prev.index) != Some(prev.term) {
             let hint = self.log.last_not_above(prev.index, prev.term);
             return Ok(AppendOutcome::Reject { rejected: prev.index, hint });
         }

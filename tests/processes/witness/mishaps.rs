@@ -178,7 +178,7 @@ fn a_node_that_works_alone_keeps_working_when_its_witness_cannot_be_created_agai
 #[test]
 #[ignore = "thorough"]
 fn a_node_refuses_a_restored_witness_after_a_restart_too() {
-    let (home, share) = started();
+    let (home, share) = steady();
     let yesterday = home.0.path().join("yesterday");
     copy(&share, &yesterday);
     home.ok(&["cluster", "kill", "n2"]);
@@ -204,7 +204,7 @@ fn a_node_with_writes_that_its_leader_contradicts_does_not_start_again() {
 }
 
 fn contradict_a_node(own_writes: usize) {
-    let (home, share) = started();
+    let (home, share) = steady();
     // n1 keeps its term, and n2 will begin a later one.
     home.ok(&["leader", "transfer", "--to", "n1"]);
     wait_until_both_can_go_on(&home);
@@ -217,8 +217,6 @@ fn contradict_a_node(own_writes: usize) {
     home.ok(&["cluster", "start", "n2"]);
     home.ok(&["submit", "put", "other", "history"]);
     home.run(&["cluster", "start", "n1"]);
-    // On a busy machine, both may have led the same term. Then only a further entry shows that their logs differ.
-    home.run(&["submit", "put", "other", "again", "--timeout", "5s"]);
     wait_until("n1 has met its leader", || directory(&home, "n1").join("outdated").exists());
     wait_until("n1 has ended", || !home.run(&["cluster", "start", "n1"]).stderr.contains("already running"));
     let refused = home.run(&["cluster", "start", "n1"]);
@@ -241,7 +239,7 @@ fn doctor_notices_a_witness_that_has_just_gone() {
 #[test]
 #[ignore = "thorough"]
 fn an_old_image_of_the_node_that_was_alone_waits() {
-    let (home, _) = started();
+    let (home, _) = steady();
     let old = home.0.path().join("image");
     home.ok(&["cluster", "stop"]);
     image(&directory(&home, "n1"), &old);
@@ -311,7 +309,7 @@ fn a_restore_over_a_pair_names_its_later_writes_and_closes_its_witness() {
 #[test]
 #[ignore = "thorough"]
 fn the_lost_node_of_a_recovered_pair_does_not_revive_the_old_cluster() {
-    let (home, share) = started();
+    let (home, share) = steady();
     home.ok(&["cluster", "kill", "n2"]);
     home.ok(&["submit", "put", "sale", "paid"]);
     home.ok(&["cluster", "down"]);
