@@ -108,12 +108,23 @@ impl World {
         is_shown && cluster.place.deployment().is_some() && cluster.place != place
     }
 
-    /// The writes that a purge gives up. It cannot speak for another deployment.
-    pub(super) fn purged_with(&self, at: usize) -> Set {
+    /// The operator accepts the loss of these writes from these folders. Another folder still owes them.
+    pub(super) fn give_up_in(&mut self, writes: Set, is_meant: impl Fn(&World, usize) -> bool) {
+        for at in 0..self.clusters.len() {
+            let given_up = if is_meant(self, at) { writes & self.writes_in(at) } else { 0 };
+            self.clusters[at].folder.iter_mut().for_each(|folder| folder.given_up |= given_up);
+        }
+    }
+
+    /// A purge cannot speak for another deployment.
+    pub(super) fn give_up_purged(&mut self, at: usize) {
         let cluster = &self.clusters[at];
-        let others = self.originals().filter(|(other, one)| !one.is_purged && self.is_foreign(*other, cluster.place));
-        let foreign = union(others.map(|(other, _)| self.writes_in(other)));
-        if end(&cluster.log).config.is_drill { 0 } else { self.writes_in(at) & !foreign }
+        let place = cluster.place;
+        if !end(&cluster.log).config.is_drill {
+            self.give_up_in(self.writes_in(at), |world, other| !world.is_foreign(other, place));
+            // An old cluster may return later, and archive them again.
+            self.given_up |= self.writes_in(at) & !self.wanted_writes();
+        }
     }
 
     pub(super) fn settled_by(&self, attempt: &Attempt) -> Set {

@@ -67,6 +67,13 @@ fn a_preview_that_was_restored_twice_and_purged_leaves_production() {
 }
 
 #[test]
+fn an_empty_cluster_starts_after_two_deployments_have_each_purged_their_own() {
+    let preview = Insist(Preview.wants(RestoreStore));
+    let steps = [Lose(0), preview, preview, Purge(2), Create(Pods.wants(Automatic)), Purge(3)];
+    expect(&steps, Pods.wants(Automatic), "empty, PassesOver");
+}
+
+#[test]
 fn a_drill_under_the_first_name_does_not_compete_with_a_renamed_cluster() {
     let steps = [Isolate(0, Follower), Insist(ByHand.wants(Recover(0, None))), Create(DRILL), Lose(1)];
     expect(&steps, RESTORE, "successor from backup 1");

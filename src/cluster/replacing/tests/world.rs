@@ -74,7 +74,7 @@ pub(super) struct Folder {
     pub is_purged: bool,
     pub is_split: bool,
     pub is_readable: bool,
-    /// What it had when the operator kept another cluster. That one may lose these writes before it archives them.
+    /// The writes that nobody wants from this folder, since the operator has kept another cluster or purged one.
     pub given_up: Set,
 }
 
@@ -357,7 +357,7 @@ impl World {
     }
 
     fn purge(&mut self, at: usize) {
-        self.given_up |= self.purged_with(at);
+        self.give_up_purged(at);
         let cluster = &mut self.clusters[at];
         cluster.status = Status::Lost;
         cluster.survivors.clear();
@@ -434,10 +434,8 @@ impl World {
         entry.config.decided_at = entry.number;
         entry.settled |= self.archived_changes(|_| true);
         self.given_up |= shown & !entry.writes;
-        let others = self.clusters.iter_mut().enumerate().filter(|(other, _)| *other != at);
-        for folder in others.filter_map(|(_, cluster)| cluster.folder.as_mut()) {
-            folder.given_up |= shown & end(&folder.log).writes;
-        }
+        // The kept cluster may lose a shared write before it archives it.
+        self.give_up_in(shown, |_, other| other != at);
         self.clusters[at].log.push(entry);
         self.judge_keeping(at);
     }
