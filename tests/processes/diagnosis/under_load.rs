@@ -60,23 +60,33 @@ fn sorted_scans_get_few_threads_and_a_lower_priority_than_the_event_loop() {
             let answer = reader.line();
             assert_eq!(answer["ok"], true, "{answer}");
         }
-        Some(niceness_of_threads(&pid, "query")).filter(|threads| !threads.is_empty())
+        Some(stats_of_threads(&pid, "query")).filter(|threads| !threads.is_empty())
     });
     let event_loop = niceness(&fs::read_to_string(format!("/proc/{pid}/stat")).expect("the node runs"));
     let lowered = (event_loop + 10).min(19);
-    assert!(threads.contains(&lowered), "the event loop has {event_loop}, and queries have {threads:?}");
-    let competing = threads.iter().filter(|niceness| **niceness != lowered).count();
+    assert!(threads.iter().any(|stat| niceness(stat) == lowered), "the event loop has {event_loop}: {threads:?}");
+    // A thread lowers its priority with its first scan. It gets none if another thread was faster.
+    let competing = threads.iter().filter(|stat| niceness(stat) != lowered && cpu_ticks(stat) > 0).count();
     assert!(competing <= 2 && threads.len() <= 10, "{threads:?}");
 }
 
-/// The niceness of each thread of a process whose name begins with `name`.
-fn niceness_of_threads(pid: &Value, name: &str) -> Vec<i32> {
+/// The file `stat` of each thread of a process whose name begins with `name`.
+fn stats_of_threads(pid: &Value, name: &str) -> Vec<String> {
     let threads = fs::read_dir(format!("/proc/{pid}/task")).expect("the node runs");
     let stats = threads.filter_map(|thread| fs::read_to_string(thread.ok()?.path().join("stat")).ok());
-    stats.filter(|stat| stat.contains(&format!("({name}"))).map(|stat| niceness(&stat)).collect()
+    stats.filter(|stat| stat.contains(&format!("({name}"))).collect()
 }
 
 fn niceness(stat: &str) -> i32 {
+    field(stat, 19)
+}
+
+fn cpu_ticks(stat: &str) -> i32 {
+    field(stat, 14) + field(stat, 15)
+}
+
+/// `number` counts from 1, as in proc(5).
+fn field(stat: &str, number: usize) -> i32 {
     let (_, after_name) = stat.rsplit_once(") ").expect("the name is in brackets");
-    after_name.split(' ').nth(16).and_then(|field| field.parse().ok()).expect("the 19th field is the niceness")
+    after_name.split(' ').nth(number - 3).and_then(|field| field.parse().ok()).expect("the field is a number")
 }
