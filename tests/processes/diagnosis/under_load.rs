@@ -66,7 +66,8 @@ fn sorted_scans_get_few_threads_and_a_lower_priority_than_the_event_loop() {
     let lowered = (event_loop + 10).min(19);
     assert!(threads.iter().any(|stat| niceness(stat) == lowered), "the event loop has {event_loop}: {threads:?}");
     // A thread lowers its priority with its first scan. It gets none if another thread was faster.
-    let competing = threads.iter().filter(|stat| niceness(stat) != lowered && cpu_ticks(stat) > 0).count();
+    let awaits_first_scan = |stat: &str| stat.contains("(query-long)") && cpu_ticks(stat) == 0;
+    let competing = threads.iter().filter(|stat| niceness(stat) != lowered && !awaits_first_scan(stat)).count();
     assert!(competing <= 2 && threads.len() <= 10, "{threads:?}");
 }
 
