@@ -8,6 +8,9 @@ use serde_json::{Value, json};
 
 use crate::common::wait_until;
 
+/// Chromium's error code for a script that it cannot run, such as when the page is replaced during the call.
+const SERVER_ERROR: i32 = -32000;
+
 pub struct Browser {
     child: Child,
     input: ChildStdin,
@@ -102,15 +105,17 @@ impl Browser {
 
     /// The value of an expression, which must be a text.
     pub fn text(&mut self, expression: &str) -> String {
-        let answer = self.call("Runtime.evaluate", json!({"expression": expression, "returnByValue": true}));
-        assert!(answer["exceptionDetails"].is_null(), "{expression}: {}", answer["exceptionDetails"]);
-        answer["result"]["value"].as_str().unwrap_or_else(|| panic!("{expression}: {answer}")).to_owned()
+        self.evaluate(expression).unwrap_or_else(|error| panic!("{expression}: {error}"))
     }
 
-    /// Waits until a condition holds in the page, which may still be loading.
+    /// Waits until a condition holds in the page, which may still be loading, or be replaced by another page.
     pub fn wait(&mut self, condition: &str) {
         let script = format!("(() => {{ try {{ return String(!!({condition})) }} catch {{ return 'false' }} }})()");
-        wait_until(condition, || self.text(&script) == "true");
+        wait_until(condition, || match self.evaluate(&script) {
+            Ok(holds) => holds == "true",
+            Err(error) if error["code"] == SERVER_ERROR => false,
+            Err(error) => panic!("{condition}: {error}"),
+        });
     }
 
     /// A screenshot, as a PNG.
@@ -124,7 +129,18 @@ impl Browser {
         self.complaints.clone()
     }
 
+    /// The error is the browser's. An exception in the expression fails the test.
+    fn evaluate(&mut self, expression: &str) -> Result<String, Value> {
+        let answer = self.try_call("Runtime.evaluate", json!({"expression": expression, "returnByValue": true}))?;
+        assert!(answer["exceptionDetails"].is_null(), "{expression}: {}", answer["exceptionDetails"]);
+        Ok(answer["result"]["value"].as_str().unwrap_or_else(|| panic!("{expression}: {answer}")).to_owned())
+    }
+
     fn call(&mut self, method: &str, params: Value) -> Value {
+        self.try_call(method, params).unwrap_or_else(|error| panic!("{method}: {error}"))
+    }
+
+    fn try_call(&mut self, method: &str, params: Value) -> Result<Value, Value> {
         self.calls += 1;
         let mut message = json!({"id": self.calls, "method": method, "params": params});
         if let Some(session) = &self.session {
@@ -137,8 +153,11 @@ impl Browser {
             answer.pop();
             let mut answer: Value = serde_json::from_slice(&answer).expect("JSON");
             if answer["id"] == self.calls {
-                assert!(answer["error"].is_null(), "{method}: {}", answer["error"]);
-                return answer["result"].take();
+                return if answer["error"].is_null() {
+                    Ok(answer["result"].take())
+                } else {
+                    Err(answer["error"].take())
+                };
             }
             if ["Runtime.exceptionThrown", "Log.entryAdded"].iter().any(|kind| answer["method"] == *kind) {
                 self.complaints.push(answer["params"].to_string());
