@@ -23,7 +23,12 @@ const fetchSetup = () => sendRequest("stories").then(answer => answer.json());
 });
 
 // The browser does not load a page again when the user edits only the end of its address.
-addEventListener("hashchange", () => location.reload());
+addEventListener("hashchange", ({ newURL }) => {
+  // `updateAddress` must not overwrite the edit, and may have done so already.
+  clearTimeout(addressTimer);
+  history.replaceState(null, "", newURL);
+  location.reload();
+});
 
 // The address can name a story, a rule to leave out, a moment, and in the laboratory a lesson.
 function openAddress() {

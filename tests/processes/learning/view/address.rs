@@ -27,8 +27,10 @@ fn a_page_opens_at_the_moment_in_its_address_and_names_parts_that_it_cannot_use(
     for (fragment, clock) in [("at=0", "step 1"), ("at=305000", "step 30"), ("at=30", "step 30")] {
         assert_eq!(shown(&mut browser, &film, fragment).0, clock, "{fragment}");
     }
-    browser.run("location.hash = 'at=99999999'");
-    browser.wait("story.timeAt(now) == story.times.at(-1)");
+    // The page's own update of the address can come between an edit and the event that reports the edit.
+    browser.run("globalThis.isOld = true; location.hash = 'at=99999999'; updateAddress()");
+    browser.wait("!globalThis.isOld && story && $('#clock').textContent");
+    assert_eq!(browser.text("String(story.timeAt(now) == story.times.at(-1))"), "true", "the edited address counts");
 
     let (clock, headline) = shown(&mut browser, &film, "at=-1e999&theme=pink&play=0");
     assert_eq!(clock, "step 1");
