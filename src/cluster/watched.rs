@@ -82,8 +82,9 @@ impl SupervisedNode {
         SupervisedNode {
             node: node.clone(),
             program: program.to_path_buf(),
+            // The node may die before the first check.
+            other_process: if child.is_some() { None } else { layout::node_process(&node.directory) },
             child,
-            other_process: None,
             started: Instant::now(),
             next_start: None,
             deaths: 0,
@@ -258,6 +259,20 @@ mod tests {
     fn the_pauses_before_restarts_become_longer() {
         let pauses: Vec<u128> = [1, 2, 3, 4, 11, 12, 40].map(|deaths| pause_after(deaths).as_millis()).to_vec();
         assert_eq!(pauses, [0, 100, 200, 400, 51_200, 60_000, 60_000]);
+    }
+
+    #[test]
+    fn a_node_that_dies_before_the_first_check_is_restarted() {
+        let cluster = tempfile::tempdir().unwrap();
+        let policy = RestartPolicy { cluster: cluster.path(), mode: ProcessMode::Alone, restarts: true };
+        let node = LocalNode { name: "n1".to_owned(), directory: cluster.path().join("nodes/n1") };
+        fs::create_dir_all(layout::data_dir(&node.directory)).unwrap();
+        RunFile::of_this_process(String::new()).unwrap().write(&node.directory).unwrap();
+        assert!(layout::node_process(&node.directory).is_some(), "this process stands for the node");
+        let mut supervised = SupervisedNode::new(&node, Path::new("/bin/true"), None);
+        fs::remove_file(layout::run_file(&node.directory)).unwrap();
+        let event = supervised.check(policy);
+        assert!(matches!(event, Some(NodeEvent::Ended { again: Some(Duration::ZERO), .. })), "{event:?}");
     }
 
     #[test]
