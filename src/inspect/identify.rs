@@ -382,9 +382,19 @@ fn push_inside(disk: &Arc<dyn Disk>, finding: &mut Finding, path: &Path, progres
             inside
         }
         Err(IdentifyError::Foreign { .. }) => Finding::foreign(path),
+        // A running node renames and deletes files after they were listed.
+        Err(IdentifyError::Read { source, .. }) if source.kind() == io::ErrorKind::NotFound && is_gone(disk, path) => {
+            return;
+        }
         Err(IdentifyError::Read { source, .. }) => Finding::unreadable(path, &source),
         Err(IdentifyError::Archive(error)) => Finding::unreadable(path, &error),
     });
+}
+
+/// Whether its directory no longer lists a file. A dangling link is still listed.
+fn is_gone(disk: &Arc<dyn Disk>, path: &Path) -> bool {
+    let listed = path.parent().and_then(|folder| sorted_entries(disk, folder).ok());
+    listed.is_some_and(|paths| paths.iter().all(|other| other != path))
 }
 
 fn file(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) -> io::Result<Option<Finding>> {
@@ -767,6 +777,17 @@ mod tests {
             let found = identify(&stored.join(sample).join("killed/node.yaml")).expect("it is known");
             assert_eq!((found.kind, found.is_damaged()), ("node-file", false), "{sample}: {found:?}");
         }
+    }
+
+    #[test]
+    fn a_file_that_is_deleted_after_the_listing_is_omitted_but_a_dangling_link_is_unreadable() {
+        let folder = tempfile::tempdir().unwrap();
+        let paths = ["clients.json.tmp", "link"].map(|name| folder.path().join(name));
+        std::os::unix::fs::symlink("nowhere", &paths[1]).unwrap();
+        let mut finding = Finding::new(folder.path(), "directory", "");
+        push_all_inside(&(Arc::new(RealDisk) as Arc<dyn Disk>), &mut finding, folder.path(), paths.to_vec(), &|_| {});
+        assert_eq!(finding.inside.len(), 1, "{finding:?}");
+        assert_eq!(finding.first_unreadable().map(|part| &part.path), Some(&paths[1]));
     }
 
     #[test]
