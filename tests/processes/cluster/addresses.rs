@@ -155,8 +155,10 @@ fn a_machine_that_is_built_anew_keeps_its_name_and_one_that_was_removed_does_not
         Some(members).filter(|all| all.as_array().is_some_and(|all| all.len() == 3) && all[2]["id"] == "4")
     });
     assert_eq!((&status[2]["name"], &status[2]["role"]), (&json!("n3"), &json!("voter")), "{status}");
-    let log = home.ok(&["cluster", "logs", "n1"]).stdout;
-    assert!(log.contains("members: 1 n1, 2 n2, 3 n3-old, 4 n3") && log.contains("members: 1 n1, 2 n2, 4 n3"), "{log}");
+    let log = wait_for("n1 has logged the last change", || {
+        Some(home.ok(&["cluster", "logs", "n1"]).stdout).filter(|log| log.contains("members: 1 n1, 2 n2, 4 n3"))
+    });
+    assert!(log.contains("members: 1 n1, 2 n2, 3 n3-old, 4 n3"), "{log}");
 
     let old = directory(&home, "n3");
     let old = old.to_str().expect("temporary paths are UTF-8");

@@ -98,7 +98,10 @@ fn an_upgrade_reaches_the_nodes_of_a_supervisor_that_runs_the_old_program() {
     home.ok(&["status", "--wait", "healthy", "--timeout", "180s"]);
     let before = pids(&home);
     replace();
-    let restarted = with_program(&program, &home, &["cluster", "restart", "--rolling"]).output().expect("it runs");
+    let restarted = wait_for("the first command has released its lock", || {
+        let output = with_program(&program, &home, &["cluster", "restart", "--rolling"]).output().expect("it runs");
+        (!String::from_utf8_lossy(&output.stderr).contains("E0215")).then_some(output)
+    });
     assert!(restarted.status.success(), "{}", String::from_utf8_lossy(&restarted.stderr));
     let is_new = |pid: &u32| fs::read_link(format!("/proc/{pid}/exe")).is_ok_and(|path| path == program);
     let after = pids(&home);

@@ -96,6 +96,7 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
     let first = peers.formed(2);
     peers.ok(2, "submit put colour green");
 
+    wait_until("a voter that has joined has an admin", || peers.path("n2/home/demo/client/key.pem").exists());
     peers.ok(2, "config set raft.clock_drift=10%");
 
     // The founder loses its disk, while the secret and a setting change.

@@ -360,8 +360,8 @@ fn a_damaged_log_is_repaired_by_the_others() {
 
     home.ok(&["cluster", "start", "n2"]);
     home.ok(&["status", "--wait", "healthy", "--timeout", "180s"]);
-    let log = std::fs::read_to_string(data.parent().expect("the node").join("node.log")).expect("n2 has a log");
-    assert!(log.contains("the log is kept up to") && log.contains("votes again"), "{log}");
+    wait_until("n2 has logged the end of its repair", || home.log("n2").contains("votes again"));
+    assert!(home.log("n2").contains("the log is kept up to"), "{}", home.log("n2"));
     assert!(data.join("damaged/1").is_dir() && !data.join("recovering").exists());
     home.ok(&["log", "diff", "n1", "n2"]);
     // n2 votes again: without n3, n1 needs its vote and its copies.
