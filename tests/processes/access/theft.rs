@@ -21,6 +21,13 @@ fn read(reader: &mut Reader, identity: &str, endpoint: &str) -> String {
     reader.run(&line).0.join("\n")
 }
 
+/// Other beds stall the disk when they copy images. An election would interrupt a CA rotation, which the operator must
+/// then run again.
+pub fn keep_leader(reader: &mut Reader, raftctl: &str) {
+    let set = format!("{raftctl} config set raft.election_timeout=3s");
+    wait_until("the election timeout is longer", || reader.run(&set).1 == 0);
+}
+
 /// Makes an admin with the stolen CA key, and shows that the stolen identities work before the response.
 pub fn assert_copy_has_access(reader: &mut Reader, endpoint: &str) {
     reader.ok("chown -R $(id -u) stolen && chmod -R go= stolen");
@@ -79,6 +86,7 @@ fn a_stolen_host_is_locked_out() {
     let nodes = "[{name: n1, host: ops@n1}, {name: n2, host: ops@n2}, {name: n3, host: ops@n3}]";
     fs::write(bed.work().join("prod.yaml"), format!("cluster: prod\nnodes: {nodes}\n")).unwrap();
     reader.ok("raftctl cluster up prod.yaml && raftctl submit put colour green --cluster prod");
+    keep_leader(&mut reader, "raftctl --cluster prod");
     steal_n3(&bed, &mut reader, "/var/lib/raftctl/prod");
     reader.ok("raftctl config set 'clients.app={role: client}' --cluster prod");
     // The bed has one entry for all hosts, which the page would remove.
@@ -110,6 +118,7 @@ fn a_stolen_machine_with_the_shared_secret_is_locked_out_after_a_restore() {
     wait_for_three_voters(&mut reader, "ssh n3 raftctl");
     reader.follow("docs/deploy/shared-secret.md", &["## 3."]);
     restore_with_the_shared_secret(&mut reader);
+    keep_leader(&mut reader, "ssh n1 raftctl");
     steal_n3(&bed, &mut reader, "/srv/raft");
     reader.ok("cp secret stolen/");
     reader.ok(r#"ssh n1 "raftctl config set 'clients.app={role: client}'""#);

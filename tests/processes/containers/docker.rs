@@ -2,11 +2,10 @@
 
 use super::writer::{Writer, assert_lease_is_held, hold_lease};
 use super::{
-    PROJECT, add_backup, begin_new_archive, go_back_to_an_earlier_moment, keep_leader, released_image, start,
-    write_to_new_archive,
+    PROJECT, add_backup, begin_new_archive, go_back_to_an_earlier_moment, released_image, start, write_to_new_archive,
 };
 use crate::access::theft::{
-    NEW_CLUSTER, assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters,
+    NEW_CLUSTER, assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, keep_leader, wait_for_three_voters,
 };
 use crate::common::{Bed, Reader, wait_for, wait_until};
 use crate::durability::crashing_entry::{self, append_to_equal_logs};

@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use super::writer::{Writer, assert_lease_is_held, hold_lease};
 use super::{
-    PROJECT, add_backup, begin_new_archive, go_back_to_an_earlier_moment, image, keep_leader, released_image, start,
+    PROJECT, add_backup, begin_new_archive, go_back_to_an_earlier_moment, image, released_image, start,
     write_to_new_archive,
 };
 use crate::access::theft::{
-    NEW_CLUSTER, assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, wait_for_three_voters,
+    NEW_CLUSTER, assert_cannot_join, assert_copy_has_access, assert_copy_is_refused, keep_leader, wait_for_three_voters,
 };
 use crate::common::{Bed, Reader, released_binary, wait_for, wait_until};
 use crate::durability::crashing_entry::{self, append_to_equal_logs};

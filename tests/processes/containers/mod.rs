@@ -45,13 +45,6 @@ fn released_image(tag: &str) -> String {
     format!(r#"'{PROJECT}/packaging/image.sh' "${{RELEASED_RAFTCTL:-small}}" {tag}"#)
 }
 
-/// Other beds stall the disk when they copy images. An election would interrupt a CA rotation, which the operator must
-/// then run again.
-fn keep_leader(reader: &mut Reader, raftctl: &str) {
-    let set = format!("{raftctl} config set raft.election_timeout=3s");
-    wait_until("the election timeout is longer", || reader.run(&set).1 == 0);
-}
-
 /// Starts a store on the bed, and adds a continuous backup to `raftctl.yaml`. Each test has its own `port`.
 fn add_backup(bed: &Bed, reader: &mut Reader, port: u16) -> Option<Store> {
     let store =

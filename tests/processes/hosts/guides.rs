@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::machines::{BINARY, Machines, assert_has, install};
-use crate::access::theft::{self, assert_copy_is_refused, steal_n3};
+use crate::access::theft::{self, assert_copy_is_refused, keep_leader, steal_n3};
 use crate::common::{Pipe, Reader, wait_for, wait_until};
 use crate::durability::crashing_entry::{self, append_to_equal_logs};
 
@@ -113,7 +113,9 @@ fn the_guide_for_a_crashing_entry_ends_with_three_voters(machines: &Machines, re
     });
     // Nothing announces the first crash, so this start may still succeed.
     reader.run("raftctl cluster start --cluster prod --timeout 10s");
-    wait_until("a node crashes", || machines.on(1, "journalctl -u raftctl-prod-n1").contains("E0766"));
+    // The last node may never learn that the entry is committed, and then keeps running.
+    let has_crashed = |host| machines.on(host, &format!("journalctl -u raftctl-prod-n{host}")).contains("E0766");
+    wait_until("a node crashes", || (1..=3).any(has_crashed));
     reader.replacements.push(("1204".into(), index));
     reader.follow(crashing_entry::PAGE, &["### Copy the directories", "### Or restore the copies"]);
     assert_eq!(machines.status()["voters"], 3);
@@ -147,6 +149,7 @@ fn a_cluster_that_was_set_up_by_hand_is_recovered_and_restored_and_locks_out_a_t
     reader.follow(RESTORE_BY_HAND, &["## 5."]);
     assert_they_serve(&machines);
 
+    keep_leader(&mut reader, "ssh n1 raftctl");
     steal_n3(&machines.bed, &mut reader, "/srv/raft/n3");
     reader.follow(theft::BY_HAND, &["### List", "### Without a shared secret", "## 2.", "## 3.", "## 6."]);
     for endpoint in ["10.0.0.1:7101", "10.0.0.2:7101"] {
