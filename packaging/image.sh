@@ -13,7 +13,7 @@ die() {
 (($# == 2)) || die "usage: packaging/image.sh BINARY TAG > image.tar"
 [[ ! -t 1 ]] || die "redirect the output to a file, or pipe it to 'docker load'"
 binary=$(realpath -e -- "$1") tag=$2
-[[ $tag =~ ^[a-z0-9][a-z0-9._:/-]*:[A-Za-z0-9_][A-Za-z0-9._-]*$ ]] || die "the tag must look like raftctl:0.6.0"
+[[ $tag =~ ^[a-z0-9][a-z0-9._:/-]*:[A-Za-z0-9_][A-Za-z0-9._-]*$ ]] || die "the tag must look like raftctl:0.7.0"
 "$binary" version >&2 || die "$binary does not run on this machine"
 case $(uname -sm) in
 "Linux x86_64") architecture=amd64 ;;

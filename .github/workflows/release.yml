@@ -1,4 +1,4 @@
-# Pushing a tag such as v0.6.0 makes a release with the packages and the container image, and publishes the site.
+# Pushing a tag such as v0.7.0 makes a release with the packages and the container image, and publishes the site.
 name: Release
 
 on:

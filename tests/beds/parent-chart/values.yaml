@@ -1,7 +1,7 @@
 backupKey: ""
 
 raftctl:
-  image: raftctl:0.6.0
+  image: raftctl:0.7.0
   config:
     etcd: 0.0.0.0:2379
     raft: {election_timeout: 2s}

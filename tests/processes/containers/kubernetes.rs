@@ -70,9 +70,9 @@ fn pods_lose_no_write_while_they_are_upgraded_replaced_and_scaled() {
     }
     let Some((bed, mut reader)) = start_with_image() else { return };
     let load = format!("'{PROJECT}/tests/beds/kubernetes' load '{}'", bed.directory().display());
-    reader.ok(&format!("{} | {load}", released_image("raftctl:0.5.0")));
+    reader.ok(&format!("{} | {load}", released_image("raftctl:0.6.0")));
     reader.follow(DEPLOY, &["## 1."]);
-    let generate = "generate kubernetes raftctl.yaml --image raftctl:0.5.0 --client-secret app";
+    let generate = "generate kubernetes raftctl.yaml --image raftctl:0.6.0 --client-secret app";
     reader.ok(&format!(r#""$RELEASED_RAFTCTL" {generate} | kubectl apply -f -"#));
     check_deployment(&bed, &mut reader);
     reader.follow(DEPLOY, &["## 4."]);
@@ -102,7 +102,7 @@ fn upgrade_one_pod_and_roll_back(reader: &mut Reader, writer: &mut Writer) {
         format!("kubectl patch statefulset demo -p 'spec: {{updateStrategy: {{rollingUpdate: {{partition: {pod}}}}}}}'")
     };
     reader.ok(&update_from(2));
-    reader.ok("kubectl set image statefulset/demo node=raftctl:0.6.0");
+    reader.ok("kubectl set image statefulset/demo node=raftctl:0.7.0");
     wait_for_upgraded_pods(reader, 1);
     for leader in ["demo-2", "demo-0"] {
         let transfer = format!("{RAFTCTL} leader transfer --to {leader}");
@@ -209,7 +209,7 @@ fn crash_all_pods(bed: &Bed, reader: &mut Reader) -> (String, &'static str) {
         reader.ok("kubectl delete statefulset demo --cascade=foreground");
         let index = append_to_equal_logs(&directories);
         reader.ok(
-            "raftctl generate kubernetes raftctl.yaml --image raftctl:0.6.0 --client-secret app | kubectl apply -f -",
+            "raftctl generate kubernetes raftctl.yaml --image raftctl:0.7.0 --client-secret app | kubectl apply -f -",
         );
         index
     });
@@ -262,15 +262,15 @@ fn a_release_of_the_former_chart_is_upgraded_in_place_and_gains_a_secret() {
     }
     let Some((bed, mut reader)) = start_with_image() else { return };
     let load = format!("'{PROJECT}/tests/beds/kubernetes' load '{}'", bed.directory().display());
-    reader.ok(&format!("{} | {load}", released_image("raftctl:0.5.0")));
+    reader.ok(&format!("{} | {load}", released_image("raftctl:0.6.0")));
     reader.ok("echo '{cluster: demo, nodes: 3, etcd: 0.0.0.0:2379}' >raftctl.yaml");
     let values = "--set-file clusterFile=raftctl.yaml --set memory=1Gi,image=raftctl";
-    reader.ok(&format!("helm install store '{PROJECT}/tests/released/containers/chart-0.5.0' {values}:0.5.0"));
+    reader.ok(&format!("helm install store '{PROJECT}/tests/released/containers/chart-0.6.0' {values}:0.6.0"));
     check_deployment(&bed, &mut reader);
     let mut writer = Writer::start(&bed, RAFTCTL);
     let old_map = reader.ok("kubectl get pod demo-0 -o jsonpath='{.metadata.annotations.raftctl/config-map}'");
     let client = "config.clients.app.role=client,clientSecrets.app=true";
-    reader.ok(&format!("helm upgrade store '{PROJECT}/packaging/helm/raftctl' {values}:0.6.0,{client}"));
+    reader.ok(&format!("helm upgrade store '{PROJECT}/packaging/helm/raftctl' {values}:0.7.0,{client}"));
     let old_file = reader.ok(&format!("kubectl get configmap {old_map} -o yaml"));
     assert!(!old_file.contains("clients"), "old pods keep their file: {old_file}");
     reader.ok("kubectl wait --for=jsonpath='{.status.updatedReplicas}'=2 statefulset/demo --timeout=3m");
@@ -285,8 +285,8 @@ fn a_removed_client_is_locked_out_while_a_pod_is_down_and_an_old_pod_does_not_le
     let Some((bed, mut reader)) = start("kubernetes") else { return };
     // This image has a shell.
     reader.ok("mkdir image && mv small image/raftctl");
-    bed.ok("image", &["raftctl:0.6.0", bed.work().join("image/raftctl").to_str().unwrap()]);
-    let release = format!("helm upgrade --install demo '{PROJECT}/packaging/helm/raftctl' --set image=raftctl:0.6.0");
+    bed.ok("image", &["raftctl:0.7.0", bed.work().join("image/raftctl").to_str().unwrap()]);
+    let release = format!("helm upgrade --install demo '{PROJECT}/packaging/helm/raftctl' --set image=raftctl:0.7.0");
     let raftctl = "kubectl exec demo-2 -- raftctl";
     reader.ok(&format!("{release},config.clients.app.role=client,config.raft.election_timeout=2s"));
     check_deployment(&bed, &mut reader);
@@ -334,7 +334,7 @@ fn renamed_pods_with_an_assigned_user_serve_a_laptop_and_rarely_ask_the_api() {
     reader.ok("echo '  laptop: {role: admin}' >>raftctl.yaml");
     reader.ok("unset XDG_CONFIG_HOME XDG_STATE_HOME; echo 'etcd: 0.0.0.0:2379' >>raftctl.yaml");
     reader.ok(
-        "raftctl generate kubernetes raftctl.yaml --image raftctl:0.6.0 --client-secret app --user assigned --out .",
+        "raftctl generate kubernetes raftctl.yaml --image raftctl:0.7.0 --client-secret app --user assigned --out .",
     );
     reader
         .ok("cp $KUBECONFIG kubeconfig && KUBECONFIG=kubeconfig && kubectl config set-context bed --namespace staging");

@@ -28,11 +28,11 @@ fn start(kind: &'static str) -> Option<(Bed, Reader)> {
     Some((bed, reader))
 }
 
-/// The image `raftctl:0.6.0` with today's binary. Test processes share it through a file.
+/// The image `raftctl:0.7.0` with today's binary. Test processes share it through a file.
 fn image() -> PathBuf {
     let image = BINARY.with_file_name("image.tar");
     let build =
-        r#"[ "$0" -nt "$1" ] && [ "$0" -nt "$2" ] || { "$1" "$2" raftctl:0.6.0 >"$0.new" && mv "$0.new" "$0"; }"#;
+        r#"[ "$0" -nt "$1" ] && [ "$0" -nt "$2" ] || { "$1" "$2" raftctl:0.7.0 >"$0.new" && mv "$0.new" "$0"; }"#;
     let mut command = Command::new("flock");
     command.arg(image.with_extension("lock")).args(["bash", "-c", build]).arg(&image);
     let output = command.arg(format!("{PROJECT}/packaging/image.sh")).arg(&*BINARY).output().unwrap();

@@ -248,16 +248,11 @@ fn an_overlay_changes_single_settings() {
 
 #[test]
 #[ignore = "thorough"]
-fn a_release_of_an_earlier_chart_keeps_its_values_objects_ports_and_immutable_fields() {
+fn a_release_of_the_previous_chart_keeps_its_values_objects_ports_and_immutable_fields() {
     if !has_helm() {
         return;
     }
-    for version in ["0.3.0", "0.4.0", "0.5.0"] {
-        assert_can_be_upgraded(&format!("{RELEASED}/chart-{version}"));
-    }
-}
-
-fn assert_can_be_upgraded(old_chart: &str) {
+    let old_chart = format!("{RELEASED}/chart-0.6.0");
     let file = "cluster: demo\nnodes: 3\netcd: 0.0.0.0:2400\n";
     let values = format!("-f '{old_chart}/values.yaml' --set-file clusterFile=raftctl.yaml --set image=x:1");
     let old = objects(&run(file, &format!("helm template release '{old_chart}' {values}")));

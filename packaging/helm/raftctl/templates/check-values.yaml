@@ -1,7 +1,7 @@
 {{- $cluster := include "raftctl.cluster" . | fromJson }}
 {{- /* Refuses values that cannot work, where the schema cannot tell. This file creates no object. */}}
 {{- $settings := $cluster.settings }}
-{{- $_ := required "set image to an image with raftctl, such as registry.example/raftctl:0.6.0" .Values.image }}
+{{- $_ := required "set image to an image with raftctl, such as registry.example/raftctl:0.7.0" .Values.image }}
 
 {{- range $key, $size := pick .Values "memory" "storageSize" }}
   {{- if and $size (lt (include "raftctl.number" $size | float64) 64e6) }}

@@ -31,7 +31,7 @@ mod user_unit;
 Examples:
   raftctl config init
   raftctl generate compose raftctl.yaml --out deploy
-  raftctl generate kubernetes raftctl.yaml --image raftctl:0.6.0
+  raftctl generate kubernetes raftctl.yaml --image raftctl:0.7.0
   raftctl generate prometheus --out monitoring
   # on a server, with your own hosts and paths:
   raftctl generate systemd --data-dir /srv/raft/n1 > /etc/systemd/system/raftctl-n1.service")]
@@ -78,10 +78,10 @@ pub struct ComposeArgs {
 #[command(after_help = "\
 Examples:
   raftctl config init
-  raftctl generate kubernetes raftctl.yaml --image raftctl:0.6.0 --out deploy
+  raftctl generate kubernetes raftctl.yaml --image raftctl:0.7.0 --out deploy
   raftctl generate kubernetes raftctl.yaml --storage-class fast --storage-size 50Gi --memory 2Gi --cpu 1
   # on a server, with your own hosts and paths:
-  raftctl generate kubernetes raftctl.yaml --image registry.example/raftctl:0.6.0 | kubectl apply -f -
+  raftctl generate kubernetes raftctl.yaml --image registry.example/raftctl:0.7.0 | kubectl apply -f -
 
 The pods form their cluster by themselves, and its members follow `replicas`. A pod that has lost its volume joins
 again. The output contains a new secret unless you use --secret. Kubernetes refuses to change --storage-class and

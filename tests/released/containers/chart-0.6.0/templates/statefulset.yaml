@@ -55,12 +55,16 @@ spec:
                   matchLabels: {app: {{ quote $name }} }
                   matchExpressions: [{key: statefulset.kubernetes.io/pod-name, operator: Exists}]
       {{- end }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints: {{ toJson . }}
+      {{- else }}
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app.kubernetes.io/name: raftctl, app.kubernetes.io/instance: {{ quote $name }} }
+      {{- end }}
       containers:
         - name: node
           {{- include "raftctl.container" . | nindent 10 }}

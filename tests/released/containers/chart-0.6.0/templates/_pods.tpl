@@ -9,6 +9,12 @@
   {{- $image -}}
 {{- end -}}
 
+{{/* The version in the tag of an image, such as 0.5.0 for raftctl:v0.5.0-arm64; empty for others, such as 2027.01.05.
+The tag of an image with another name is the version of the user's application. */}}
+{{- define "raftctl.versionOf" -}}
+  {{- regexFind "^raftctl:v?(0|[1-9][0-9]{0,2})(\\.(0|[1-9][0-9]{0,2})){2}\\b" (regexReplaceAll "^.*/|@.*$" . "") | trimPrefix "raftctl:" | trimPrefix "v" -}}
+{{- end -}}
+
 {{- define "raftctl.podSpec" -}}
 enableServiceLinks: false
 {{- $pullSecrets := .Values.imagePullSecrets | default list }}

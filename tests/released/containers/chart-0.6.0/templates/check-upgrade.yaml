@@ -30,6 +30,18 @@
       {{- fail (printf "Kubernetes cannot change storageClass; keep %q" (get $claim "storageClassName")) }}
     {{- end }}
 
+    {{- /* Once every pod has run a release, the log has its entry version. An image without a version is not judged. */}}
+    {{- $firstReleases := dict "16" "0.5.0" }}
+    {{- $status := .status | default dict }}
+    {{- $isRolledOut := and $status.readyReplicas (eq $status.currentRevision $status.updateRevision) (eq (int $status.observedGeneration) (int .metadata.generation)) }}
+    {{- $present := include "raftctl.versionOf" (first .spec.template.spec.containers).image | default $.Chart.AppVersion }}
+    {{- $wanted := include "raftctl.versionOf" (include "raftctl.image" $) }}
+    {{- range $entryVersion, $first := $firstReleases }}
+      {{- if and $isRolledOut $wanted (semverCompare (print ">=" $first) $present) (semverCompare (print "<" $first) ($wanted | default $first)) }}
+        {{- fail (printf "raftctl %s cannot read the data of this release, whose log has entry version %s; use %s or newer, or restore a backup from before that release in a new deployment, as in docs/emergencies/restore-a-backup.md" $wanted $entryVersion $first) }}
+      {{- end }}
+    {{- end }}
+
     {{- $manager := include "raftctl.otherManager" (dict "root" $ "set" . "field" "replicas") }}
     {{- if and $isScaled $manager (not $.Values.forceConflicts) }}
       {{- fail (printf "%s has scaled the StatefulSet to %v replicas, so Kubernetes would refuse %v from Helm; add --force-conflicts --set forceConflicts=true" $manager .spec.replicas $cluster.count) }}

@@ -1,7 +1,7 @@
 {{- $cluster := include "raftctl.cluster" . | fromJson }}
 {{- /* Refuses values that cannot work, where the schema cannot tell. This file creates no object. */}}
 {{- $settings := $cluster.settings }}
-{{- $_ := required "set image to an image with raftctl, such as registry.example/raftctl:0.4.0" .Values.image }}
+{{- $_ := required "set image to an image with raftctl, such as registry.example/raftctl:0.6.0" .Values.image }}
 
 {{- range $key, $size := pick .Values "memory" "storageSize" }}
   {{- if and $size (lt (include "raftctl.number" $size | float64) 64e6) }}
@@ -35,6 +35,13 @@
 {{- $needsCredentials := and (regexMatch "^(s3|gs|az):" $store) (not (contains "auth=role" $store)) }}
 {{- if and (ne $store "off") (or (ne (toString $backup.encrypt) "false") $needsCredentials) (not .Values.backupSecret) }}
   {{- fail "the settings have `backup:`: create a Secret with `backup-key` and `backup-credentials`, and add --set backupSecret=NAME" }}
+{{- end }}
+{{- range $key, $address := dict "backup.to" $store "witness" (toString $settings.witness) }}
+  {{- range regexFindAll "[?&](credentials|ca|cert|key)=[^&]*" $address -1 }}
+    {{- if and (contains "://" $address) (not (regexMatch "^[^=]*=(/|%2[fF]|\\$)" .)) }}
+      {{- fail (printf "%s: `%s=` needs a path that begins with `/`; the files of backupSecret are in /etc/raftctl" $key (regexFind "[a-z]+" .)) }}
+    {{- end }}
+  {{- end }}
 {{- end }}
 
 {{- $secrets := include "raftctl.filledSecrets" . | fromJsonArray }}

@@ -120,5 +120,8 @@ priorityClassName: ""
 # Replaces the default, which prefers a separate host for each pod.
 affinity: {}
 
+# Replaces the default, which prefers to spread the pods over all zones.
+topologySpreadConstraints: []
+
 # The chart reads imageRegistry (for an image that names no registry), imagePullSecrets and labels.
 global: {}

@@ -1,6 +1,0 @@
-apiVersion: v2
-name: raftctl
-description: A replicated key-value store whose pods form their Raft cluster by themselves
-type: application
-version: 0.4.0
-appVersion: "0.4.0"
