@@ -11,15 +11,15 @@ use raftctl_kv::codec::client::Question;
 use raftctl_kv::codec::entry::unpack_response;
 use raftctl_kv::codec::text::values::item_of;
 use raftctl_kv::state_machine::{
-    Command, Current, DeleteRange, KeyRange, LeaseId, LeaseInfo, Outcome, ProgramAnswer, Put, QueryResponse,
-    RangeQuery, RangeResponse, Rejection, StepResponse, StoreError, StoreQuery, StoreRequest, StoreResponse,
+    Command, Current, DeleteRange, KeyRange, LeaseId, LeaseInfo, Operation, Outcome, ProgramAnswer, Put, QueryResponse,
+    RangeQuery, RangeResponse, Rejection, Step, StepResponse, StoreError, StoreQuery, StoreRequest, StoreResponse,
     StoreResult, Transaction, TransactionOutcome, TransactionRejection, Txn, TxnStep, Update,
 };
 use raftctl_raft::{Index, Term};
 
 use crate::calls::{encode, encode_request, unexpected_response};
 use crate::queries::{Found, LockHolder, query_call};
-use crate::{Aim, Call, Client, ClientError, Reply};
+use crate::{Aim, Call, Client, ClientError, Footprint, Reply};
 
 /// A read or a write.
 #[derive(Clone, Debug, PartialEq)]
@@ -311,6 +311,35 @@ impl DataRequest {
         Call { token, aim: Aim::of(&ask), ask, deadline }
     }
 
+    /// What the request reads and writes, for `Client::submit_in_order`.
+    pub fn footprint(&self) -> Footprint {
+        match &self.body {
+            Body::Update { update, .. } => Footprint::of_update(update),
+            Body::Store(request) => Footprint::of_request(request),
+            Body::Read(Query::Get { key }) => Footprint::of_key_read(key, self.consistency),
+            Body::Read(Query::Scan { prefix, .. }) => Footprint::of_prefix_read(prefix, self.consistency),
+            Body::Query { query, .. } => Footprint::of_query(query, self.consistency),
+        }
+    }
+
+    /// Whether it only renews leases.
+    pub fn is_renewal(&self) -> bool {
+        matches!(self.body, Body::Store(StoreRequest::RenewLeases { .. }))
+    }
+
+    /// Whether it is a compare-and-set, or a transaction with a condition.
+    pub fn has_condition(&self) -> bool {
+        let is_cas = |command: &Command| matches!(command.operation, Operation::Cas { .. });
+        match &self.body {
+            Body::Update { update: Update::Command(command), .. } => is_cas(command),
+            Body::Update { update: Update::Transaction(transaction), .. } => {
+                !transaction.conditions.is_empty()
+                    || transaction.all_steps().any(|step| matches!(step, Step::Write(command) if is_cas(command)))
+            }
+            Body::Store(_) | Body::Read(_) | Body::Query { .. } => false,
+        }
+    }
+
     fn write_with(&self, encoded: Bytes) -> RequestBody {
         if self.is_traced { RequestBody::Traced(encoded) } else { RequestBody::Write(encoded) }
     }
@@ -458,7 +487,7 @@ impl Client {
 #[cfg(test)]
 mod tests {
     use raftctl_kv::codec::entry::pack_response;
-    use raftctl_kv::state_machine::{Branch, Operation, StepOutcome};
+    use raftctl_kv::state_machine::{Branch, StepOutcome};
 
     use super::*;
 

@@ -67,7 +67,7 @@ pub use queries::{Found, LockHolder, query_call};
 pub use raftctl_kv::codec::client::Question;
 pub use raftctl_kv::{api, state_machine};
 pub use raftctl_raft::Index;
-pub use raftctl_router::{Aim, Cause, ClientError, Completion, Endpoint, REQUESTS_OPEN_MAX, Reply};
+pub use raftctl_router::{Aim, Cause, ClientError, Completion, Endpoint, Footprint, REQUESTS_OPEN_MAX, Reply};
 pub use raftctl_transport::{Identity, SOCKET_BUFFER_BYTES};
 pub use settings::SettingsInForce;
 pub use watcher::{WATCH_WAIT, Watcher};
@@ -245,18 +245,39 @@ impl Client {
 
     /// Accepts calls without waiting. The caller limits how many it keeps open (`REQUESTS_OPEN_MAX` at most).
     pub fn submit(&mut self, calls: impl IntoIterator<Item = Call>) {
+        self.submit_all(&mut calls.into_iter().map(|call| (call, None)));
+    }
+
+    /// As `submit`. Calls whose footprints conflict take effect in this order, also after a refusal or a failover. The
+    /// timeout of a call that waits for an earlier one restarts whenever the cluster answers a call ahead of it.
+    pub fn submit_in_order(&mut self, calls: impl IntoIterator<Item = (Call, Option<Footprint>)>) {
         self.submit_all(&mut calls.into_iter());
+    }
+
+    /// Number of open calls that wait for an earlier one.
+    pub fn waiting(&self) -> usize {
+        self.router.waiting_requests()
+    }
+
+    /// Calls that have waited for an earlier one go on waiting while this many with a footprint are in flight.
+    pub fn limit_in_flight(&mut self, count: usize) {
+        self.router.limit_in_flight(count);
+    }
+
+    /// Cancels the calls with a footprint from this token on, as soon as it is certain that they have had no effect.
+    pub fn withdraw_from(&mut self, token: u64) {
+        self.router.withdraw_from(token);
     }
 
     // Generic and async functions are compiled again in each crate that calls them, at that crate's optimisation level.
     // So the router is used only in plain functions, such as this one and `take_completions`.
-    fn submit_all(&mut self, calls: &mut dyn Iterator<Item = Call>) {
+    fn submit_all(&mut self, calls: &mut dyn Iterator<Item = (Call, Option<Footprint>)>) {
         let now = self.now();
         // A write that was sent to a lost connection would be unknown.
         self.take_events(now);
-        for Call { token, ask, aim, deadline } in calls {
+        for (Call { token, ask, aim, deadline }, footprint) in calls {
             let deadline = self.time_of(deadline);
-            self.router.submit(token, released::ask_from_body(ask), aim, deadline, now);
+            self.router.submit_in_order(token, released::ask_from_body(ask), footprint, aim, deadline, now);
         }
         self.router.dispatch(now);
     }

@@ -56,7 +56,7 @@ impl Environment for Connector {
                             ));
                         }
                         Ok(connection) => {
-                            if report(LinkChange::Up) {
+                            if report(LinkChange::Up { checks_order: connection.checks_order() }) {
                                 report(carry(Carrier::Remote(connection), requests, &report).await);
                             }
                         }
@@ -106,7 +106,7 @@ async fn carry_in_memory(
 ) {
     let end = match local.connect().await {
         Some(connection) => {
-            report(LinkChange::Up);
+            report(LinkChange::Up { checks_order: true });
             carry(Carrier::Local(connection), requests, &report).await
         }
         None => LinkChange::Lost(ENDED.to_owned()),

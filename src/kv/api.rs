@@ -23,6 +23,7 @@ pub mod problems;
 mod reasons;
 mod states;
 mod story;
+mod write_order;
 
 pub use administration::{
     Administration, AdministrationAnswer, Certified, CertifyRequest, ChangeProblem, HEARD_TIMEOUTS, MemberChange,
@@ -40,6 +41,7 @@ pub use raftctl_diagnostic::advice;
 pub use reasons::Reason;
 pub use states::{MemberKind, NodeState};
 pub use story::{StoryPlace, StoryRequest};
+pub use write_order::{AcceptedWrites, PREDECESSORS_MAX, WriteOrder};
 
 /// Length of the longest key that a node accepts, in bytes. Part of the format: every replica must agree on it.
 pub const KEY_SIZE_MAX: usize = 64 * 1024;

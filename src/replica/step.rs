@@ -9,7 +9,7 @@ mod questions;
 
 use bytes::Bytes;
 use raftctl_kv::api::{Administration, Answer, ClientId, Consistency, Refused, Request, RequestBody};
-use raftctl_kv::codec::entry::decode_command;
+use raftctl_kv::codec::entry::{decode_command, take_order};
 use raftctl_kv::codec::{DirectoryMeta, PeerMessage, RECORD_HEADER_BYTES, RecordHeader};
 use raftctl_kv::state_machine::Applied;
 use raftctl_raft::event::Event;
@@ -318,10 +318,15 @@ impl Replica {
         }
     }
 
-    fn take_write(&mut self, client: ClientId, id: u64, command: Bytes) {
+    fn take_write(&mut self, client: ClientId, id: u64, mut command: Bytes) {
         let Replica { core, state, clients, members, program, out, .. } = self;
         let is_call = |command: &[u8]| decode_command(command).is_ok_and(|write| write.call().is_some());
-        match clients.check_write(&command, core, state.machine(), members, program) {
+        let order = take_order(&mut command).map_err(|error| Refused::Invalid { because: error.to_string() });
+        let checked = order.and_then(|order| {
+            let known = clients.check_write(&command, core, state.machine(), members, program)?;
+            order.map_or(Ok(()), |order| clients.check_order(client, &order)).map(|()| known)
+        });
+        match checked {
             Ok(None) => clients.submit(client, id, command),
             Ok(Some(written)) if is_call(&command) => {
                 let has_applied_own_entry = state.last().id.term == core.term();

@@ -15,6 +15,7 @@ const OWNER_DIAL_MAX: Duration = Duration::from_secs(1);
 impl<E: Environment> Router<E> {
     pub(crate) fn expire(&mut self, now: Time) {
         let is_denied = self.is_denied_everywhere();
+        self.order.extend_deadlines(&mut self.slab);
         for id in self.slab.select(|pending| pending.deadline <= now) {
             let Some(pending) = self.slab.find(id) else { continue };
             let waited = now.since(pending.submitted);
@@ -27,6 +28,10 @@ impl<E: Environment> Router<E> {
                 (None, Some(cause @ Cause::Unreachable { .. })) if is_denied => ClientError::Denied(cause),
                 (Some(cause), _) | (None, Some(cause)) => ClientError::Unavailable(cause),
                 (None, None) if pending.deadline <= pending.submitted => ClientError::Unavailable(Cause::TooLate),
+                // It has waited for an earlier request.
+                (None, None) if pending.place.is_some() && self.leader.or(self.pinned).is_some() => {
+                    ClientError::Unavailable(Cause::TooLate)
+                }
                 (None, None) => ClientError::Unavailable(Cause::NoLeader),
             };
             self.finish(id, Err(error));

@@ -18,9 +18,11 @@
 
 #![forbid(unsafe_code)]
 
+mod dispatch;
 mod error;
 mod hopeless;
 mod members;
+mod order;
 mod pending;
 mod search;
 mod session;
@@ -33,19 +35,20 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use raftctl_kv::api::{
-    Answer, ChangeProblem, DialError, Hint, MemberStatus, NodeFacts, NodeStatus, Refused, RequestBody, Response,
-    Unavailability,
+    Answer, ChangeProblem, DialError, Hint, MemberStatus, NodeFacts, NodeStatus, Refused, Response, Unavailability,
 };
 use raftctl_kv::codec::client::{STATUS_REQUEST_BIT, WireAsk, WireRequest, WireResponse};
 use raftctl_kv::state_machine::SessionId;
 use raftctl_raft::{ClusterId, Index, NodeId, Term, Time};
 
 use members::{Member, Members, NumberedLink};
+use order::Order;
 use pending::{Pending, Slab, is_long_poll};
 use session::Session;
 use spare_links::{KEPT_AFTER_SEARCH, KEPT_AFTER_USE};
 
 pub use error::{Cause, ClientError};
+pub use order::Footprint;
 pub use pending::{Aim, REQUESTS_OPEN_MAX};
 
 /// Interval between requests for the list of members while the client has other requests: all the members that it began
@@ -139,7 +142,10 @@ pub struct LinkEvent {
 
 #[derive(Debug)]
 pub enum LinkChange {
-    Up,
+    Up {
+        /// Whether the member checks the `WriteOrder` of writes.
+        checks_order: bool,
+    },
     Responses(Vec<WireResponse>),
     DialFailed(Arc<DialError>),
     Lost(String),
@@ -172,6 +178,7 @@ pub struct Router<E: Environment> {
     slab: Slab<u64>,
     /// Ids that wait to be sent, in order.
     unsent: VecDeque<u64>,
+    order: Order,
     done: Vec<Completion>,
     generation: u64,
     /// No deadline passes before this time.
@@ -200,6 +207,7 @@ impl<E: Environment> Router<E> {
             session: None,
             slab: Slab::new(),
             unsent: VecDeque::new(),
+            order: Order::default(),
             done: Vec::new(),
             generation: 0,
             deadline_check: None,
@@ -271,7 +279,38 @@ impl<E: Environment> Router<E> {
         self.slab.len() + self.done.len()
     }
 
+    /// Number of open requests that wait for an earlier one.
+    pub fn waiting_requests(&self) -> usize {
+        self.order.waiting_count()
+    }
+
+    /// Requests that have waited for an earlier one go on waiting while this many ordered ones are in flight.
+    pub fn limit_in_flight(&mut self, count: usize) {
+        self.order.active_max = Some(count);
+    }
+
+    /// Cancels the ordered requests from this token on as soon as it is certain that they have had no effect.
+    pub fn withdraw_from(&mut self, token: u64) {
+        let from = self.order.withdrawn_from.map_or(token, |earlier| earlier.min(token));
+        if self.order.withdrawn_from.replace(from) != Some(from) {
+            self.cancel_where(|pending| pending.is_withdrawn(Some(from)));
+        }
+    }
+
     pub fn submit(&mut self, token: u64, ask: WireAsk, aim: Aim, deadline: Time, now: Time) {
+        self.submit_in_order(token, ask, None, aim, deadline, now);
+    }
+
+    /// With a footprint, the request takes effect after all earlier ones whose footprints conflict with it.
+    pub fn submit_in_order(
+        &mut self,
+        token: u64,
+        ask: WireAsk,
+        footprint: Option<Footprint>,
+        aim: Aim,
+        deadline: Time,
+        now: Time,
+    ) {
         assert!(self.slab.len() < REQUESTS_OPEN_MAX, "the caller bounds what it keeps open");
         let aim = self.pinned.map_or(aim, Aim::Node);
         self.deadline_check = Some(self.deadline_check.map_or(deadline, |at| at.min(deadline)));
@@ -283,6 +322,8 @@ impl<E: Environment> Router<E> {
             deadline,
             sent_to: None,
             numbered: None,
+            place: footprint.map(|footprint| self.order.add(footprint, deadline, now)),
+            bytes_before_order: None,
             may_be_applied: false,
             sessions_ended: 0,
             last_cause: None,
@@ -294,6 +335,9 @@ impl<E: Environment> Router<E> {
     pub fn take_done(&mut self, into: &mut Vec<Completion>) -> bool {
         let any = !self.done.is_empty();
         into.append(&mut self.done);
+        if any {
+            self.order.release_ended(self.session.as_ref());
+        }
         any
     }
 
@@ -326,7 +370,8 @@ impl<E: Environment> Router<E> {
         }
         let member = self.members.get_mut(node).expect("it was found just now");
         match change {
-            LinkChange::Up => {
+            LinkChange::Up { checks_order } => {
+                member.checks_order = checks_order;
                 member.note_connected(now);
                 let has_missed_request = self.statuses_requested >= Some(member.dialed);
                 if has_missed_request || self.is_leader_missing() || self.has_lost_link {
@@ -398,72 +443,6 @@ impl<E: Environment> Router<E> {
             }
         }
         self.close_spare_links(now);
-    }
-
-    /// Sends all requests for which there is a node.
-    pub fn dispatch(&mut self, now: Time) {
-        if self.unsent.is_empty() {
-            return;
-        }
-        // Watches and requests for a certain node need no link to the leader.
-        let mut is_for_leader =
-            |id: &u64| self.slab.find(*id).is_some_and(|pending| matches!(pending.aim, Aim::Leader | Aim::Read));
-        let leader = if self.unsent.iter().any(&mut is_for_leader) { self.leader_route(now) } else { None };
-        let mut batches: Vec<(NodeId, Vec<WireRequest>)> = Vec::new();
-        for _ in 0..self.unsent.len() {
-            let Some(id) = self.unsent.pop_front() else { break };
-            let Some(pending) = self.slab.find(id) else { continue };
-            let (aim, waited) = (pending.aim, now.since(pending.submitted));
-            let was_refused = pending.last_cause.is_some() && !pending.may_be_applied;
-            let route = match aim {
-                _ if was_refused && pending.deadline < now + LAST_ATTEMPT_BEFORE => None,
-                Aim::Node(node) => self.node_route(node, now),
-                Aim::Leader => leader,
-                Aim::Read if leader.is_some() || self.leader.is_some() || waited < READ_ELSEWHERE_AFTER => leader,
-                Aim::Anyone if is_long_poll(id) => self.least_busy(now).or_else(|| self.any_route(now)),
-                Aim::Read | Aim::Anyone => self.any_route(now),
-            };
-            match route.filter(|node| self.try_number(id, *node, now)) {
-                Some(node) => {
-                    let pending = self.slab.find(id).expect("it was found just now");
-                    pending.sent_to = Some(node);
-                    let request = WireRequest { id, ask: pending.ask.clone() };
-                    match batches.iter_mut().find(|(to, _)| *to == node) {
-                        Some((_, batch)) => batch.push(request),
-                        None => batches.push((node, vec![request])),
-                    }
-                }
-                None => self.unsent.push_back(id),
-            }
-        }
-        for (node, batch) in batches {
-            self.keep_link(node, now + KEPT_AFTER_USE);
-            self.send(node, batch, now);
-        }
-    }
-
-    /// Gives a write of a session its number before it is first sent. Returns false if the write must wait, because
-    /// `node` must first report its log time, or because the oldest write must be answered first.
-    fn try_number(&mut self, id: u64, node: NodeId, now: Time) -> bool {
-        let Some(session) = &mut self.session else { return true };
-        let pending = self.slab.find(id).expect("it was found just now");
-        let WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) = &mut pending.ask else {
-            return true;
-        };
-        if pending.numbered.is_some() {
-            return true;
-        }
-        if !session.knows_time() {
-            self.request_status(node, now);
-            return false;
-        }
-        if !session.has_room() {
-            return false;
-        }
-        let (bytes, numbered) = session.number(std::mem::take(command));
-        *command = bytes;
-        pending.numbered = Some(numbered);
-        true
     }
 
     fn send(&mut self, node: NodeId, batch: Vec<WireRequest>, now: Time) {
@@ -570,11 +549,16 @@ impl<E: Environment> Router<E> {
         match response.answer {
             Answer::Refused(refused) => self.on_refused(node, response.id, refused, now),
             answer => {
-                if let Answer::Written { term, .. } | Answer::Traced { term, .. } = &answer
-                    && *term >= self.leader_term
-                {
-                    self.leader = Some(node);
-                    self.leader_term = *term;
+                let mut written_at = None;
+                if let Answer::Written { revision, term, .. } | Answer::Traced { revision, term, .. } = &answer {
+                    written_at = Some(*revision);
+                    if *term >= self.leader_term {
+                        self.leader = Some(node);
+                        self.leader_term = *term;
+                    }
+                }
+                if let Some(place) = self.slab.find(response.id).and_then(|pending| pending.place) {
+                    self.order.note_answered(place, written_at, now);
                 }
                 let node = self.members.name(node);
                 self.finish(response.id, Ok(Reply { answer, node }));
@@ -699,6 +683,10 @@ impl<E: Environment> Router<E> {
         let Some(pending) = self.slab.find(id) else { return };
         pending.sent_to = None;
         pending.last_cause = Some(cause);
+        if let Some(place) = pending.place {
+            pending.remove_order();
+            self.order.note_unsent(place);
+        }
         let fresh = self.slab.renew(id);
         self.unsent.push_back(fresh);
     }
@@ -775,6 +763,9 @@ impl<E: Environment> Router<E> {
                 Err(error) if pending.may_be_applied => Err(error.after_a_lost_attempt()),
                 result => result,
             };
+            if let Some(place) = pending.place {
+                self.order.end(place, pending.numbered.filter(|_| matches!(result, Err(ClientError::Unknown(_)))));
+            }
             self.done.push(Completion { token: pending.token, result });
         }
     }
@@ -783,7 +774,7 @@ impl<E: Environment> Router<E> {
 #[cfg(test)]
 mod tests {
     use bytes::{Bytes, BytesMut};
-    use raftctl_kv::api::{Administration, Consistency, MemberChange, Query};
+    use raftctl_kv::api::{Administration, Consistency, MemberChange, Query, RequestBody};
     use raftctl_kv::codec::entry::{decode_write, encode_command};
     use raftctl_kv::state_machine::{Command, Operation, Outcome, SessionTag, UpdateRef};
     use raftctl_raft::Index;
@@ -925,7 +916,7 @@ mod tests {
             for (node, generation) in &fresh {
                 let address = format!("127.0.0.1:710{node}").parse().unwrap();
                 let change = if !self.unreachable.contains(node) {
-                    LinkChange::Up
+                    LinkChange::Up { checks_order: true }
                 } else if self.are_replaced {
                     LinkChange::DialFailed(Arc::new(DialError::WrongNode { address, because: String::new() }))
                 } else {

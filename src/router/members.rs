@@ -48,6 +48,8 @@ pub(crate) struct Member<L> {
     other_address: Option<String>,
     pub link: Option<NumberedLink<L>>,
     pub is_up: bool,
+    /// Whether the process at the end of the link checks the order of writes.
+    pub checks_order: bool,
     /// Time until which the link stays open although it carries no requests.
     pub kept_until: Time,
     /// Requests sent and not answered. Watches are not counted: their answers may take long.
@@ -79,6 +81,7 @@ impl<L> Member<L> {
             other_address: None,
             link: None,
             is_up: false,
+            checks_order: false,
             kept_until: now,
             open: 0,
             watches: 0,

@@ -1,13 +1,14 @@
 //! The open requests: a slab whose keys are the ids of the requests. So the request of an answer is found without a
 //! search, and an answer to an earlier attempt finds none.
 
-use raftctl_kv::api::{Consistency, RequestBody};
-use raftctl_kv::codec::client::WireAsk;
+use raftctl_kv::api::{Consistency, RequestBody, WriteOrder};
 use raftctl_kv::codec::client::policy::Effect;
-use raftctl_raft::{NodeId, Time};
+use raftctl_kv::codec::client::{WireAsk, decode_query, encode_query};
+use raftctl_kv::codec::entry::append_order;
+use raftctl_raft::{Index, NodeId, Time};
 
 use crate::error::Cause;
-use crate::session::Numbered;
+use crate::session::{Numbered, extended};
 
 /// Maximum number of open requests of one client. A caller that submits more causes a panic.
 pub const REQUESTS_OPEN_MAX: usize = 64 * 1024;
@@ -43,6 +44,10 @@ pub(crate) struct Pending<T> {
     pub sent_to: Option<NodeId>,
     /// Its number within a session; none before it is first sent, and without a session.
     pub numbered: Option<Numbered>,
+    /// Its number in `Order`; none if it may overtake other requests.
+    pub place: Option<u64>,
+    /// Length of the command before the order of the present attempt was appended.
+    pub bytes_before_order: Option<usize>,
     /// An earlier attempt was sent and will never be answered, so it may have been applied.
     pub may_be_applied: bool,
     /// Number of sessions that ended before they took it.
@@ -64,6 +69,46 @@ impl<T> Pending<T> {
         {
             bytes.truncate(numbered.command_bytes);
         }
+    }
+
+    pub fn set_order(&mut self, order: WriteOrder) {
+        if let WireAsk::Plain(RequestBody::Write(bytes) | RequestBody::Traced(bytes)) = &mut self.ask {
+            self.bytes_before_order = Some(bytes.len());
+            *bytes = extended(std::mem::take(bytes), |out| append_order(&order, out));
+        }
+    }
+
+    pub fn remove_order(&mut self) {
+        if let Some(length) = self.bytes_before_order.take()
+            && let WireAsk::Plain(RequestBody::Write(bytes) | RequestBody::Traced(bytes)) = &mut self.ask
+        {
+            bytes.truncate(length);
+        }
+    }
+
+    /// The request for the next attempt. A read sees at least `revision`.
+    pub fn ask_to_see(&self, revision: Option<Index>) -> WireAsk {
+        let mut ask = self.ask.clone();
+        match (&mut ask, revision) {
+            (WireAsk::Plain(RequestBody::Read { at_least, .. }), Some(revision)) => *at_least = revision.max(*at_least),
+            // The node reports a query that cannot be decoded.
+            (WireAsk::Query(query), Some(revision)) => {
+                if let Ok(mut question) = decode_query(query) {
+                    question.at_least = revision.max(question.at_least);
+                    *query = encode_query(&question);
+                }
+            }
+            _ => {}
+        }
+        ask
+    }
+
+    /// Whether the caller has withdrawn it with the tokens `from` this one on, and it has certainly had no effect.
+    pub fn is_withdrawn(&self, from: Option<u64>) -> bool
+    where
+        T: PartialOrd<u64>,
+    {
+        self.place.and(from).is_some_and(|from| self.token >= from) && !self.is_uncertain()
     }
 
     /// Whether the answer may take long in normal operation.

@@ -77,14 +77,24 @@ impl Session {
 
     /// Gives a command the next number.
     pub(crate) fn number(&mut self, command: Bytes) -> (Bytes, Numbered) {
-        let opened_ms = self.opened_ms.expect("writes wait until a log time is known");
         let serial = self.awaited_from + self.awaited.len() as u64;
         self.awaited.push_back(true);
-        let tag = SessionTag { session: self.id, serial, awaited_from: self.awaited_from, opened_ms };
-        let command_bytes = command.len();
-        let mut bytes = command.try_into_mut().unwrap_or_else(|shared| BytesMut::from(&shared[..]));
-        append_session(tag, &mut bytes);
-        (bytes.freeze(), Numbered { session: self.id, serial, command_bytes })
+        let numbered = Numbered { session: self.id, serial, command_bytes: command.len() };
+        (self.tag(command, numbered), numbered)
+    }
+
+    /// Appends the fields of this session to a command, in place of any that it has.
+    pub(crate) fn tag(&self, mut command: Bytes, numbered: Numbered) -> Bytes {
+        let opened_ms = self.opened_ms.expect("writes wait until a log time is known");
+        let tag = SessionTag { session: self.id, serial: numbered.serial, awaited_from: self.awaited_from, opened_ms };
+        command.truncate(numbered.command_bytes);
+        extended(command, |out| append_session(tag, out))
+    }
+
+    /// Whether a write that was given up could take effect after the next one. The cluster discards it only if the next
+    /// one says that neither it nor an earlier write is awaited.
+    pub(crate) fn could_apply_later(&self, write: Numbered) -> bool {
+        write.session == self.id && write.serial >= self.awaited_from
     }
 
     /// Notes that the caller has the outcome of a write.
@@ -99,6 +109,13 @@ impl Session {
             self.awaited_from += 1;
         }
     }
+}
+
+/// Appends to a command, without a copy if nothing shares it.
+pub(crate) fn extended(command: Bytes, append: impl FnOnce(&mut BytesMut)) -> Bytes {
+    let mut bytes = command.try_into_mut().unwrap_or_else(|shared| BytesMut::from(&shared[..]));
+    append(&mut bytes);
+    bytes.freeze()
 }
 
 #[cfg(test)]

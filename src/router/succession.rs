@@ -21,6 +21,7 @@ impl<E: Environment> Router<E> {
         self.session = self.session.as_ref().map(|session| session.next(self.environment.random()));
         self.members = Members::new(vec![endpoint], now);
         self.facts.clear();
+        self.order.forget_revisions();
         self.pinned = pinned;
         self.has_lost_link = pinned.is_none();
         self.config_index = Index(0);

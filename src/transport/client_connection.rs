@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use quinn::ConnectionError;
 use raftctl_kv::api::{ConnectionLost, Response};
 use raftctl_kv::codec::client::{WireRequest, WireResponse, encode_request, split_response};
-use raftctl_kv::codec::frame::{ConnectionKind, Hello, MESSAGES_VERSION, PROTOCOL_VERSION};
+use raftctl_kv::codec::frame::{ConnectionKind, Hello, MESSAGES_VERSION, MESSAGES_VERSION_OF_ORDER, PROTOCOL_VERSION};
 use raftctl_raft::{ClusterId, ENTRY_VERSION_NEWEST, Lineage, NodeId, Registration, StorageId};
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, Sleep, sleep, timeout};
@@ -111,6 +111,11 @@ impl ClientConnection {
     /// then had no effect.
     pub fn was_unused(&self) -> bool {
         self.reader.reset == Some(self.responses)
+    }
+
+    /// Whether the node checks the order of writes.
+    pub fn checks_order(&self) -> bool {
+        self.messages >= MESSAGES_VERSION_OF_ORDER
     }
 
     /// The node at the other end.

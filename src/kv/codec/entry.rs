@@ -24,6 +24,7 @@ use crate::state_machine::{
 mod author;
 pub(super) mod config;
 mod decision;
+mod order;
 #[cfg(test)]
 mod released_tests;
 mod request;
@@ -39,6 +40,7 @@ pub use config::{
 };
 
 pub use author::{append_author, append_prefixes, author_of, has_author, prefixes_of};
+pub use order::{append_order, take_order};
 pub use request::encode_store_request;
 pub use response::{pack_response, pack_response_as_of, refused_user, unpack_response, unpack_response_as_of};
 pub use write_kind::WriteKind;

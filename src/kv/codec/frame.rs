@@ -19,10 +19,13 @@ pub const FRAME_LENGTH_BYTES: usize = 4;
 pub const PROTOCOL_VERSION: u16 = 1;
 
 /// Newest version of the messages that this program understands. `codec::client::released` describes version 0.
-pub const MESSAGES_VERSION: u8 = 2;
+pub const MESSAGES_VERSION: u8 = 3;
 
 /// First version in which a heartbeat may have a `LeaderNote`. An older peer would close the connection.
 pub const MESSAGES_VERSION_OF_NOTES: u8 = 2;
+
+/// First version in which a leader checks the `WriteOrder` of a write. An older one would ignore it.
+pub const MESSAGES_VERSION_OF_ORDER: u8 = 3;
 
 /// Length of the part of a hello's body that every version sends.
 pub const HELLO_BYTES_MIN: usize = 64;

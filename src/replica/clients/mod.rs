@@ -131,6 +131,7 @@ impl Clients {
     /// Notes that this node has begun or ceased to lead. The outcome of uncommitted writes is unknown then.
     pub(crate) fn note_leadership(&mut self, core: &Core, answers: &mut Answers) {
         self.traces.clear();
+        self.submissions.accepted.clear();
         let is_certain = |id: LogId| id.index <= core.commit() && core.term_at(id.index) == Some(id.term);
         self.give_up_writes(is_certain, answers);
     }
@@ -138,6 +139,7 @@ impl Clients {
     /// Forgets the requests of a client that is gone.
     pub(crate) fn forget(&mut self, client: ClientId) {
         self.writes.forget(client);
+        self.submissions.accepted.remove(&client);
         self.reads.forget(client);
         self.long_scans.forget(client);
         self.watches.forget(client);

@@ -1,7 +1,9 @@
 //! Writes of clients. They are proposed together at the end of the turn, and answered when their entry is applied.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
-use raftctl_kv::api::{Answer, ClientId, Refused};
+use raftctl_kv::api::{AcceptedWrites, Answer, ClientId, Refused, WriteOrder};
 use raftctl_kv::codec::RECORD_HEADER_BYTES;
 use raftctl_kv::codec::entry::stamp_bytes;
 use raftctl_kv::state_machine::{Applied, StateMachine};
@@ -19,6 +21,8 @@ pub(super) struct Submissions {
     length_bytes: u64,
     /// Buffer for the lengths that the core gets.
     lengths: Vec<u32>,
+    /// The writes with a `WriteOrder` that are in this leader's log, or among `writes`.
+    pub(super) accepted: BTreeMap<ClientId, AcceptedWrites>,
 }
 
 #[derive(Debug)]
@@ -39,6 +43,11 @@ impl Submissions {
 }
 
 impl Clients {
+    /// The last check of a write: it must not overtake one that its client has sent before it.
+    pub(crate) fn check_order(&mut self, client: ClientId, order: &WriteOrder) -> Result<(), Refused> {
+        if self.submissions.accepted.entry(client).or_default().accept(order) { Ok(()) } else { Err(Refused::Busy) }
+    }
+
     /// Adds a checked write to those of this turn.
     #[inline]
     pub(crate) fn submit(&mut self, client: ClientId, request: u64, command: Bytes) {
@@ -68,7 +77,7 @@ impl Clients {
         answers: &mut Answers,
     ) -> bool {
         let elapsed_ms = log.next_stamp_ms(now);
-        let Submissions { writes, lengths, length_bytes } = &mut self.submissions;
+        let Submissions { writes, lengths, length_bytes, .. } = &mut self.submissions;
         lengths.clear();
         lengths.extend(has_tick.then_some(RECORD_HEADER_BYTES as u32));
         lengths.extend(writes.iter().map(|write| record_length_bytes(&write.command)));
@@ -88,6 +97,7 @@ impl Clients {
         };
         let has_refused_own = self.submissions.writes.iter().any(|write| write.client == LEADER_ITSELF);
         for write in self.submissions.writes.drain(..) {
+            self.submissions.accepted.remove(&write.client);
             answers.refuse(write.client, write.request, because.clone());
         }
         has_refused_own

@@ -336,7 +336,7 @@ impl SimulatedCluster {
         let change = match self.machine_at(&endpoint, connection) {
             Ok(Some(at)) => {
                 self.client_links.connections.get_mut(&connection).expect("it was just found").at = Some(at);
-                LinkChange::Up
+                LinkChange::Up { checks_order: true }
             }
             Ok(None) if self.now < until => {
                 let dial = LinkStep::Dial { connection, endpoint, until };

@@ -14,7 +14,9 @@ use bytes::{Bytes, BytesMut};
 use raftctl::cluster::spec;
 use raftctl::codec::bolt::BoltReader;
 use raftctl::codec::client::{Arrived, RequestReader, encode_request, encode_response, split_response};
-use raftctl::codec::entry::{decode_config, decode_write, encode_config, encode_store_request, encode_update};
+use raftctl::codec::entry::{
+    decode_config, decode_write, encode_config, encode_store_request, encode_update, take_order,
+};
 use raftctl::codec::etcd_backup::{EtcdBackupError, Export, Imported, import};
 use raftctl::codec::frame::{Chunks, Hello, MESSAGES_VERSION, split_frame};
 use raftctl::codec::peer::{self, PEER_FRAME_BYTES_MAX};
@@ -85,6 +87,8 @@ pub fn record(input: &[u8]) {
 
 /// Decodes the payload of an entry, whose kind is in the first byte.
 pub fn entry(input: &[u8]) {
+    let mut command = Bytes::copy_from_slice(input);
+    assert_eq!(matches!(take_order(&mut command), Ok(Some(_))), command.len() < input.len());
     let Some((kind, payload)) = input.split_first() else { return };
     let decoded = decode_entry(Kind::from_byte(kind & KIND_MAX), payload);
     if let Ok(write) = decode_write(payload) {

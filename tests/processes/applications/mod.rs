@@ -7,6 +7,7 @@ mod etcd_limits;
 mod forwarded;
 mod imports;
 mod locks;
+pub mod order;
 mod reaching;
 mod sick_nodes;
 mod watches;

@@ -1,8 +1,11 @@
 //! Local clusters of the previous release are upgraded and rolled back, and its nodes and clients work with today's.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 
-use crate::common::{Home, Reader, Writer, released_binary, wait_for, wait_until};
+use crate::applications::order::assert_ordered;
+use crate::common::{Home, Reader, Writer, pipe, released_binary, wait_for, wait_until};
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 
@@ -46,8 +49,9 @@ fn a_mixed_cluster_serves_both_versions_and_is_rolled_back_and_upgraded() {
     let Some((home, mut shell)) = old_cluster("") else { return };
     shell.ok("raftctl cluster restart n2 && raftctl cluster restart n3");
     assert_upgraded(&home, &["n2", "n3"]);
-    for leader in ["n2", "n1"] {
-        make_leader(&mut shell, leader);
+    let (mut pipe, mut counters) = (pipe(&home, &[]), BTreeMap::new());
+    for (seed, leader) in [(1, "n2"), (2, "n1")] {
+        assert_ordered(&mut pipe, seed, &mut counters, || make_leader(&mut shell, leader));
         exchange_writes(&mut shell, leader);
     }
 

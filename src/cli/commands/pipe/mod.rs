@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use raftctl_client::view::ClusterReport;
 use raftctl_client::{
-    Call, Cause, Client, ClientError, ClientOptions, Completion, Done, LockError, LockOptions, REQUESTS_OPEN_MAX,
-    ReplyKind,
+    Call, Cause, Client, ClientError, ClientOptions, Completion, Done, Footprint, LockError, LockOptions,
+    REQUESTS_OPEN_MAX, ReplyKind,
 };
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::codec::text;
@@ -43,12 +43,12 @@ Examples:
   echo '{\"id\":1,\"op\":\"put\",\"key\":\"k\",\"value\":\"v\"}' | raftctl pipe
   echo '{\"op\":\"hello\"}' | raftctl pipe
 
-Open requests may take effect in any order, even on one key: to order them, wait for each response.
+The requests for each key take effect in the order of their lines, so you need not wait for responses.
 Every request gets exactly one response, in order of completion. At the end of the input, open requests are completed,
 and the exit code is 0 regardless of the responses. docs/develop/pipe.md lists the operations.
 
-Watches and held locks do not count for --in-flight. At 1 MiB of unread responses, new requests and watches wait, but locks
-are still renewed.
+Watches, held locks, and requests that wait for an earlier one do not count for --in-flight. At 1 MiB of unread responses,
+new requests and watches wait, but locks are still renewed.
 
 Locks are released at the end of the input. After Ctrl-C or a closed stdout, the pipe waits one second for that end.
 Otherwise, and after SIGTERM, locks stay held until their leases expire. If your program needs its locks after Ctrl-C,
@@ -70,6 +70,9 @@ pub struct Args {
 /// Maximum length of a line, in bytes: room for the largest value that a cluster may allow, as base64.
 const LINE_BYTES_MAX: usize = 96 * 1024 * 1024;
 
+/// Size of the lines of all open requests from which those that wait count for `--in-flight` too, in bytes.
+const READ_AHEAD_BYTES_MAX: usize = 64 * 1024 * 1024;
+
 /// Maximum number of open status requests: each has its own sockets.
 const STATUS_REQUESTS_MAX: usize = 16;
 
@@ -89,12 +92,15 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         if !arguments.no_session {
             client.open_session();
         }
+        client.limit_in_flight(arguments.in_flight as usize);
         let mut pipe = Pipe {
             context,
             client,
             timeout: context.timeout_or(remote::REQUEST_TIMEOUT),
             limit: arguments.in_flight as usize,
             open: BTreeMap::new(),
+            open_bytes: 0,
+            next_line: None,
             ids: BTreeMap::new(),
             next_token: 0,
             line: 0,
@@ -122,12 +128,16 @@ struct Pipe<'a> {
     limit: usize,
     /// Open requests by their token in the client.
     open: BTreeMap<u64, Open>,
+    /// Size of their lines.
+    open_bytes: usize,
+    /// A request that waits for a place among the open ones, and the size of its line.
+    next_line: Option<(Line, usize)>,
     /// Tokens by the ids of the requests, as JSON text.
     ids: BTreeMap<String, u64>,
     next_token: u64,
     line: u64,
     /// Calls that were read, but not submitted yet.
-    calls: Vec<Call>,
+    calls: Vec<(Call, Option<Footprint>)>,
     /// Status requests in progress, by token. Each has its own client, so that no other request waits for them.
     status_requests: Vec<(u64, StatusRequest<'a>)>,
     /// Watches by the token of the request that opened them. That request stays open as long as its watch.
@@ -152,6 +162,7 @@ struct Open {
     /// How to read the reply; none for watches, locks and status requests.
     reply: Option<ReplyKind>,
     hides_values: bool,
+    line_bytes: usize,
 }
 
 impl Open {
@@ -169,7 +180,7 @@ impl<'a> Pipe<'a> {
         loop {
             self.take(&mut waiting);
             self.answers.send();
-            if ended && waiting.is_empty() && self.open.len() == self.answered.len() {
+            if ended && waiting.is_empty() && self.next_line.is_none() && self.open.len() == self.answered.len() {
                 return self.end_watches_and_locks().await;
             }
             // A program may rely on its locks without reading any more.
@@ -215,55 +226,81 @@ impl<'a> Pipe<'a> {
     fn take(&mut self, waiting: &mut VecDeque<Input>) {
         if !self.answers.is_behind() {
             let now = Instant::now();
-            self.calls.extend(self.paused.drain(..).map(|token| self.watches[&token].call(token, now)));
+            self.calls.extend(self.paused.drain(..).map(|token| self.watches[&token].call_in_order(token, now)));
         }
-        while !self.answers.is_behind()
-            && self.open.len() < (self.limit + self.answered.len()).min(REQUESTS_OPEN_MAX)
-            && let Some(input) = waiting.pop_front()
-        {
-            self.line += 1;
-            match input {
-                Input::TooLong => {
-                    let message = format!("the line is longer than {LINE_BYTES_MAX} bytes and was skipped");
-                    let mut answer = protocol::refusal(&Value::Null, "too_large", Code::TooLarge, &message, false);
-                    answer["line"] = self.line.into();
-                    self.print(&answer);
+        while !self.answers.is_behind() {
+            let Some((line, line_bytes)) = self.next_line.take() else {
+                let Some(input) = waiting.pop_front() else { break };
+                self.next_line = self.parse(input);
+                continue;
+            };
+            if !self.has_room_for(&line.request) {
+                // Requests that turn out to wait for earlier ones make room.
+                self.submit();
+                if !self.has_room_for(&line.request) {
+                    self.next_line = Some((line, line_bytes));
+                    return;
                 }
-                Input::Unreadable(error) => {
-                    let message = format!("cannot read any further: {error}");
-                    self.print(&protocol::invalid(&Refused { id: Value::Null, message }, self.line));
-                }
-                Input::Line(text) if text.trim_ascii().is_empty() => {}
-                Input::Line(text) => match protocol::parse(text::trim_line(&text)) {
-                    Ok(line) => self.begin(line),
-                    Err(mut refused) => {
-                        if let Some(error) = text::not_utf8(&text, usize::try_from(self.line).unwrap_or(usize::MAX)) {
-                            refused.message = error.to_string();
-                        }
-                        self.print(&protocol::invalid(&refused, self.line));
-                    }
-                },
             }
+            self.begin(line, line_bytes);
         }
         self.submit();
     }
 
-    fn submit(&mut self) {
-        self.client.submit(self.calls.drain(..));
+    /// A queue for one key must not hold up the lines for other keys, so it does not count.
+    fn has_room_for(&self, request: &PipeRequest) -> bool {
+        let waiting = if self.open_bytes < READ_AHEAD_BYTES_MAX { self.client.waiting() } else { 0 };
+        match request {
+            PipeRequest::Cancel { .. } => true,
+            PipeRequest::Data { request, .. } if request.is_renewal() => self.open.len() < REQUESTS_OPEN_MAX,
+            _ => self.open.len() < (self.limit + self.answered.len() + waiting).min(REQUESTS_OPEN_MAX),
+        }
     }
 
-    fn begin(&mut self, line: Line) {
+    /// The request of a line, and the size of the line. None if the line is empty, or has got its refusal.
+    fn parse(&mut self, input: Input) -> Option<(Line, usize)> {
+        self.line += 1;
+        match input {
+            Input::TooLong => {
+                let message = format!("the line is longer than {LINE_BYTES_MAX} bytes and was skipped");
+                let mut answer = protocol::refusal(&Value::Null, "too_large", Code::TooLarge, &message, false);
+                answer["line"] = self.line.into();
+                self.print(&answer);
+            }
+            Input::Unreadable(error) => {
+                let message = format!("cannot read any further: {error}");
+                self.print(&protocol::invalid(&Refused { id: Value::Null, message }, self.line));
+            }
+            Input::Line(text) if text.trim_ascii().is_empty() => {}
+            Input::Line(text) => match protocol::parse(text::trim_line(&text)) {
+                Ok(line) => return Some((line, text.len())),
+                Err(mut refused) => {
+                    if let Some(error) = text::not_utf8(&text, usize::try_from(self.line).unwrap_or(usize::MAX)) {
+                        refused.message = error.to_string();
+                    }
+                    self.print(&protocol::invalid(&refused, self.line));
+                }
+            },
+        }
+        None
+    }
+
+    fn submit(&mut self) {
+        self.client.submit_in_order(self.calls.drain(..));
+    }
+
+    fn begin(&mut self, line: Line, line_bytes: usize) {
         let key = line.id.to_string();
         if !line.id.is_null() && self.ids.contains_key(&key) {
             let refused = Refused { id: line.id, message: "this id is already in use".to_owned() };
             return self.print(&protocol::invalid(&refused, self.line));
         }
         let timeout = line.timeout.unwrap_or(self.timeout);
-        let open = Open { id: line.id, base64: line.base64, reply: None, hides_values: false };
+        let open = Open { id: line.id, base64: line.base64, reply: None, hides_values: false, line_bytes };
         match line.request {
             PipeRequest::Data { request, hides_values } => {
                 let token = self.register(Open { reply: Some(request.reply_kind()), hides_values, ..open });
-                self.calls.push(request.to_call(token, Instant::now() + timeout));
+                self.calls.push((request.to_call(token, Instant::now() + timeout), Some(request.footprint())));
             }
             PipeRequest::Lock(options) => self.lock(open, options, timeout),
             PipeRequest::Watch { .. } if self.watches.len() >= WATCHES_MAX => {
@@ -274,7 +311,7 @@ impl<'a> Pipe<'a> {
                 let token = self.register(open);
                 self.continue_watch(Watch::new(keys, start, previous, timeout), token);
             }
-            PipeRequest::Status => self.request_status(open.id, timeout),
+            PipeRequest::Status => self.request_status(open, timeout),
             PipeRequest::Hello => self.print(&self.hello(&open.id)),
             PipeRequest::Ping => self.print(&json!({"id": open.id, "ok": true})),
             PipeRequest::Cancel { target } => self.cancel(&open.id, &target),
@@ -287,6 +324,7 @@ impl<'a> Pipe<'a> {
         if !open.id.is_null() {
             self.ids.insert(open.id.to_string(), token);
         }
+        self.open_bytes += open.line_bytes;
         self.open.insert(token, open);
         token
     }
@@ -300,13 +338,13 @@ impl<'a> Pipe<'a> {
     }
 
     /// Requests the status of the cluster. The answer has what the nodes have reported within `timeout`.
-    fn request_status(&mut self, id: Value, timeout: Duration) {
+    fn request_status(&mut self, open: Open, timeout: Duration) {
         if self.status_requests.len() >= STATUS_REQUESTS_MAX {
             let message = format!("{STATUS_REQUESTS_MAX} status requests are already open");
-            return self.print(&protocol::refusal(&id, "unavailable", Code::NoEffect, &message, true));
+            return self.print(&protocol::refusal(&open.id, "unavailable", Code::NoEffect, &message, true));
         }
         let context = self.context;
-        let token = self.register(Open { id, base64: false, reply: None, hides_values: false });
+        let token = self.register(open);
         self.status_requests.push((token, Box::pin(status::view_now(context, timeout))));
     }
 
@@ -424,7 +462,7 @@ impl<'a> Pipe<'a> {
     fn continue_watch(&mut self, watch: Watch, token: u64) {
         match self.answers.is_behind() {
             true => self.paused.push(token),
-            false => self.calls.push(watch.call(token, Instant::now())),
+            false => self.calls.push(watch.call_in_order(token, Instant::now())),
         }
         if watch.is_following() {
             self.answered.insert(token);
@@ -444,6 +482,7 @@ impl<'a> Pipe<'a> {
 
     fn close(&mut self, token: u64) -> Open {
         let open = self.open.remove(&token).expect("a request completes once");
+        self.open_bytes -= open.line_bytes;
         self.answered.remove(&token);
         self.ids.remove(&open.id.to_string());
         open

@@ -4,7 +4,7 @@
 
 use std::time::{Duration, Instant};
 
-use raftctl_client::{Aim, Call, ClientError, Completion, Initial, Reply, Watcher};
+use raftctl_client::{Aim, Call, ClientError, Completion, Footprint, Initial, Reply, Watcher};
 use raftctl_kv::api::{Answer, Consistency, KeyChange, Keys, Query, RequestBody};
 use raftctl_raft::Index;
 use serde_json::{Value, json};
@@ -62,6 +62,11 @@ impl Watch {
         let ask = RequestBody::Read { query, consistency: Consistency::Linearizable, at_least };
         let aim = Aim::of(&ask);
         Call { token, ask, aim, deadline: now + self.timeout }
+    }
+
+    /// As `call`. The first request keeps its place among the writes of its keys, so that the watch begins at its line.
+    pub(crate) fn call_in_order(&self, token: u64, now: Instant) -> (Call, Option<Footprint>) {
+        (self.call(token, now), (!self.is_open).then(|| Footprint::of_watch(&self.keys)))
     }
 
     /// The lines for an answer, for the request `id`.

@@ -26,7 +26,6 @@ use crate::terminal::output::object;
 
 mod import;
 mod input;
-mod key_order;
 mod line_ranges;
 mod lines;
 mod sender;
@@ -129,7 +128,12 @@ pub struct LinesArgs {
 impl LinesArgs {
     fn limits(&self, context: &Context) -> sender::Limits {
         let in_flight = self.in_flight.unwrap_or(IN_FLIGHT) as usize;
-        sender::Limits { in_flight, timeout: context.timeout_or(WRITE_TIMEOUT), has_unique_keys: false }
+        sender::Limits {
+            in_flight,
+            timeout: context.timeout_or(WRITE_TIMEOUT),
+            has_unique_keys: false,
+            keep_going: self.keep_going,
+        }
     }
 }
 
