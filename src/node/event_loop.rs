@@ -219,7 +219,7 @@ impl EventLoop {
                 return Ended::Outdated(because);
             }
             if let Some(stopping) = &stopping
-                && (stopping.has_timed_out(self.clock.now()) || self.may_stop())
+                && (self.clock.now() >= stopping.deadline(self.replica.is_saving_program()) || self.may_stop())
             {
                 return Ended::Stopped;
             }
@@ -338,7 +338,7 @@ impl EventLoop {
         if outputs.more {
             return Some(self.clock.now());
         }
-        let stop = stopping.map(Stopping::deadline);
+        let stop = stopping.map(|stopping| stopping.deadline(self.replica.is_saving_program()));
         let story = self.story.deadline();
         let faults = [self.cuts.next_end(), self.faults.end()].into_iter().flatten().min();
         let writes = self.pacing.next_check(|| self.clock.now());

@@ -9,6 +9,8 @@ use tokio::sync::mpsc;
 /// Time limit for stopping gracefully, in election timeouts: one for handing leadership over, the rest for a second
 /// attempt, or for answering open requests.
 const ELECTION_TIMEOUTS_MAX: u32 = 3;
+/// Time limit while the user's program saves its state. Commands kill a node ten seconds after their signal.
+const SAVING_TIME_MAX: Duration = Duration::from_secs(7);
 
 /// What ends a node.
 pub enum Shutdown {
@@ -51,18 +53,17 @@ impl Shutdown {
 /// A graceful stop that is in progress.
 pub struct Stopping {
     deadline: Time,
+    saving_deadline: Time,
 }
 
 impl Stopping {
     pub fn begin(now: Time, election_timeout: Duration) -> Stopping {
-        Stopping { deadline: now + election_timeout * ELECTION_TIMEOUTS_MAX }
+        let deadline = now + election_timeout * ELECTION_TIMEOUTS_MAX;
+        Stopping { deadline, saving_deadline: deadline.max(now + SAVING_TIME_MAX) }
     }
 
-    pub fn deadline(&self) -> Time {
-        self.deadline
-    }
-
-    pub fn has_timed_out(&self, now: Time) -> bool {
-        now >= self.deadline
+    /// A program gets more time, because its next version would otherwise run old calls again.
+    pub fn deadline(&self, is_saving_program: bool) -> Time {
+        if is_saving_program { self.saving_deadline } else { self.deadline }
     }
 }

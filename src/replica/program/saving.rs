@@ -17,9 +17,6 @@ use crate::out::Out;
 use crate::snapshots::Snapshots;
 use crate::state::{Image, State};
 
-/// Largest state that a node saves before it stops. More would take longer than a stop may take.
-const SAVED_BYTES_MAX: u64 = 64 << 20;
-
 #[derive(Debug, Default)]
 pub(super) struct Saving {
     pending: Option<PendingSnapshot>,
@@ -167,20 +164,23 @@ impl Program {
     pub(crate) fn save_before_stop(&mut self, core: &Core, state: &State, snapshots: &mut Snapshots) {
         if self.saving.before_stop.is_none() && self.has_state_to_save() {
             self.saving.before_stop = Some(state.applied());
-            if !self.is_saved_for_stop(core, state, snapshots) {
+            if self.is_saving_for_stop(core, state, snapshots) {
                 snapshots.request();
             }
         }
     }
 
-    /// Whether the state of the program is saved, or cannot be saved in time.
+    /// Whether the state of the program is saved, or cannot be saved.
     pub(crate) fn is_saved_for_stop(&self, core: &Core, state: &State, snapshots: &Snapshots) -> bool {
         let Some(save_to) = self.saving.before_stop else { return !self.has_state_to_save() };
         let is_saved = snapshots.readable(core).is_some_and(|snapshot| snapshot.last.index >= save_to);
-        let is_large = state.machine().bytes() + self.progress.state_bytes > SAVED_BYTES_MAX;
         let is_impossible =
             self.why_no_snapshot(state.last().id.index).is_some() || snapshots.write_failure_reason().is_some();
-        is_saved || is_large || is_impossible
+        is_saved || is_impossible
+    }
+
+    pub(crate) fn is_saving_for_stop(&self, core: &Core, state: &State, snapshots: &Snapshots) -> bool {
+        self.saving.before_stop.is_some() && !self.is_saved_for_stop(core, state, snapshots)
     }
 
     fn has_state_to_save(&self) -> bool {

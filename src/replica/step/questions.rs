@@ -41,6 +41,11 @@ impl Replica {
         self.has_stopped || self.has_finished() && self.out.answers.is_empty() && is_saved()
     }
 
+    /// Whether a stopping node has asked its program for its state, and that is not in a snapshot yet.
+    pub fn is_saving_program(&self) -> bool {
+        self.program.is_saving_for_stop(&self.core, &self.state, &self.snapshots)
+    }
+
     pub fn is_leader(&self) -> bool {
         self.core.is_leader()
     }

@@ -155,3 +155,38 @@ fn pipe_calls_the_program_and_reads_from_it() {
     let unknown = home.run(&["call", "slow", "--timeout", "4s"]);
     assert!(unknown.exit == 6 && unknown.stderr.contains("submit --settle"), "{unknown:?}");
 }
+
+/// The state is large, and the program needs longer to save it than a node without a program may take to stop.
+#[test]
+#[ignore = "thorough"]
+fn a_new_version_gets_no_old_call_although_the_state_is_large_and_slow_to_save() {
+    const PROGRAM: &str = r#"
+import json, sys, time
+total = 0
+for line in sys.stdin:
+    request = json.loads(line)
+    if "call" in request:
+        total += int(sys.argv[1])
+    elif "save" in request:
+        time.sleep(2)
+        with open(request["save"], "w") as file:
+            file.write(str(total) + "\n" + " " * (65 << 20))
+    elif "load" in request:
+        total = int(open(request["load"]).readline())
+    print(json.dumps({"id": request["id"], "answer": total}))
+"#;
+    if !has_program("python3") {
+        return;
+    }
+    let home = Home::new();
+    let file = home.0.path().join("count.py");
+    std::fs::write(&file, PROGRAM).expect("it can be written");
+    let run_version = |step: u32| {
+        let program = format!("python3 '{}' {step}", file.display());
+        home.ok(&["cluster", "up", "-d", "--nodes", "1", "--yes", "--program", &program]);
+    };
+    run_version(1);
+    assert_eq!(call(&home, &json!("add")), 1);
+    run_version(10);
+    assert_eq!(call(&home, &json!("add")), 11);
+}
