@@ -67,6 +67,12 @@ pub(crate) fn note_entry(dir: &Path, index: Index, cause: &str, log: &Log) -> Fa
     entry
 }
 
+/// A core dump would contain the private keys and all values. The hard limit stays, so that `prlimit` can allow one.
+pub(crate) fn turn_off_core_dumps() -> std::io::Result<()> {
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+    Ok(setrlimit(Resource::Core, Rlimit { current: Some(0), ..getrlimit(Resource::Core) })?)
+}
+
 /// From now on, a panic while an entry is applied names that entry, and ends the process.
 pub(crate) fn name_entry_on_panic(dir: &Path, log: &Arc<Log>, echo: bool) {
     let dir = dir.to_path_buf();

@@ -166,9 +166,12 @@ fn run_serving(options: &NodeOptions, hooks: Hooks) -> Result<Finished, NodeErro
     if let Err(error) = open_files::raise_limit() {
         log.line(Level::Warn, &format!("cannot raise the open file limit: {error}"));
     }
-    // A process has only one hook, so a node that shares its process sets none.
+    // These concern the whole process, so a node that shares its process leaves them alone.
     if hooks.stop.is_none() {
         last_failure::name_entry_on_panic(&options.dir, &log, options.echo);
+        if let Err(error) = last_failure::turn_off_core_dumps() {
+            log.line(Level::Warn, &format!("cannot turn off core dumps: {error}"));
+        }
     }
     let ended = open_and_run(options, &file, &log, hooks);
     // Missing data is plain to see, and a note about it would still be there once its disk is mounted.

@@ -473,3 +473,16 @@ fn files(directory: &Path) -> Vec<PathBuf> {
     }
     found
 }
+
+/// Docker allows core dumps by default.
+#[test]
+#[cfg(target_os = "linux")]
+fn a_node_allows_no_core_dump_of_its_keys() {
+    let home = Home::new();
+    let started = home.follow("ulimit -S -c $(ulimit -H -c); raftctl cluster up -d --nodes 1");
+    assert_eq!(started.exit, 0, "{started:?}");
+    let run = raftctl::storage::layout::RunFile::read(&home.0.path().join("demo/nodes/n1")).expect("n1 runs");
+    let limits = std::fs::read_to_string(format!("/proc/{}/limits", run.pid)).expect("n1 runs");
+    let soft = limits.lines().find_map(|line| line.strip_prefix("Max core file size")?.split_whitespace().next());
+    assert_eq!(soft, Some("0"), "{limits}");
+}
