@@ -17,6 +17,15 @@ use crate::common::{Home, has_program, pipe, raftctl, wait_until};
 const WORK: [&str; 4] = ["--", "sh", "-c", "echo $RAFTCTL_LOCK_TOKEN; read line; exit 7"];
 
 #[test]
+fn an_unset_variable_takes_no_lock() {
+    let home = Home::new();
+    for (words, what) in [(&["lock", "", "--", "true"][..], "is empty"), (&["lock", "job", "--"], "no command")] {
+        let refused = home.run(words);
+        assert!(refused.exit == 2 && refused.stderr.contains("E0101") && refused.stderr.contains(what), "{refused:?}");
+    }
+}
+
+#[test]
 #[ignore = "thorough"]
 fn ranges_are_counted_sorted_deleted_and_still_seen_as_they_were() {
     let home = Home::alone(&[]);

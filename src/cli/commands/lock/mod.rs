@@ -95,10 +95,13 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         };
     }
     if arguments.name.is_empty() {
-        context.printer.alert("the name of the lock is empty; is a variable not set?");
+        return Err(
+            Failure::new(Code::Usage, "the name of the lock is empty").fix("check whether a variable is not set")
+        );
     }
     if arguments.command.is_empty() && std::env::args_os().next_back().is_some_and(|word| word == "--") {
-        context.printer.alert("no command follows `--`, so the lock is held until Ctrl-C; is a variable not set?");
+        return Err(Failure::new(Code::Usage, "no command follows `--`")
+            .fix("check whether a variable is not set; to hold the lock until Ctrl-C, leave out `--`"));
     }
     if arguments.wait.is_none()
         && context.global.timeout.is_some()
