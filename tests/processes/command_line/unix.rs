@@ -76,6 +76,8 @@ fn a_pipe_stays_on_its_cluster_and_a_file_changes_no_other_one() {
     assert_eq!(cluster(), "one");
     let applied = home.follow("raftctl config export --cluster one | raftctl config apply -");
     assert!(applied.exit == 2 && applied.stderr.contains("--cluster one"), "{applied:?}");
+    let unknown = home.follow("printf 'cluster: staging\\nnodes: 1\\n' | raftctl config apply -");
+    assert!(unknown.exit == 2 && unknown.stderr.contains("--cluster two"), "{unknown:?}");
     assert!(home.ok(&["config", "set", "raft.election_timeout=2s"]).stderr.contains("writing to two"));
 }
 

@@ -201,19 +201,17 @@ fn apply_file(context: &Context, file: &Path, arguments: &ApplyArgs) -> Result<E
     })
 }
 
-/// Refuses the file of one known cluster if another one was selected without being named.
+/// Refuses the file of one cluster if another one was selected without being named.
 fn refuse_other_cluster(context: &Context, of_file: &str) -> Result<(), Failure> {
     let target = selection::target(context)?;
     let Some(name) = target.name.filter(|name| name != of_file && !selection::is_named(context)) else { return Ok(()) };
-    if selection::selectable(&context.environment, of_file).is_err() {
-        context.printer.alert(format_args!("the file describes {of_file}, but is compared with {name}"));
-        return Ok(());
-    }
+    let is_known = selection::selectable(&context.environment, of_file).is_ok();
+    let own = if is_known { format!("add --cluster {of_file}; or, ") } else { String::new() };
     Err(Failure::new(
         Code::AmbiguousCluster,
         format!("the file describes {of_file}, but {name} is selected ({})", target.how),
     )
-    .fix(format!("add --cluster {of_file}; or, to apply the file to {name}, --cluster {name}")))
+    .fix(format!("{own}to apply the file to {name}, add --cluster {name}")))
 }
 
 pub(super) fn export(context: &Context) -> Result<Exit, Failure> {
