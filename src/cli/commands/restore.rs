@@ -2,7 +2,6 @@
 //! they are.
 
 use std::ffi::OsString;
-use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
@@ -90,7 +89,7 @@ pub struct Args {
     #[arg(long, requires = "dry_run")]
     pub values: bool,
 
-    /// Skip the confirmations of --exact: if none of the keys existed then, and at a terminal for another cluster's keys
+    /// Skip the confirmations of --exact: if none of the keys existed then, and for another cluster's keys
     #[arg(long)]
     pub yes: bool,
 
@@ -177,12 +176,11 @@ fn restore_keys(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         Some(Risk::OnlyRemoves { removed }) => {
             confirm(context, arguments.yes, &format!("remove {}, and restore none", count(removed)))?;
         }
-        // Scripts restore from the backups of a former cluster without --yes.
-        Some(Risk::OtherCluster { changed, removed }) if std::io::stdin().is_terminal() => {
+        Some(Risk::OtherCluster { changed, removed }) => {
             let question = format!("change {} and remove {removed}, as in that other cluster", count(changed));
             confirm(context, arguments.yes, &question)?;
         }
-        _ => {}
+        None => {}
     }
     *is_writing.lock().expect("no holder of the lock panics") = true;
     let mut outcome = Outcome::default();
@@ -194,7 +192,9 @@ fn restore_keys(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         }
     });
     done.map_err(|failure| unfinished(failure, &outcome, fixed.as_deref()))?;
-    report(context, &outcome, as_of)
+    let exit = report(context, &outcome, as_of)?;
+    // With --exact, an absent key is the state that was asked for.
+    Ok(if restore.is_empty() && !exact { Exit::Absent } else { exit })
 }
 
 /// Listens for interrupts. Reading a log cannot be cancelled, so an interrupt ends the process until the caller sets

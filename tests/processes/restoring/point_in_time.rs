@@ -386,7 +386,10 @@ fn an_exact_restore_does_not_take_equal_revisions_for_equal_values() {
     other.ok(&["cluster", "down"]);
     let backup = home.0.path().join("backup.snap");
     home.ok(&["snapshot", "save", text(&backup), "--from", text(&other.0.path().join("demo"))]);
-    let restored = home.ok(&["restore", "k", "--exact", "--from", text(&backup), "-q"]);
+    let restore = ["restore", "k", "--exact", "--from", text(&backup), "-q"];
+    assert!(is_refused(&home.run(&restore), "E0214"), "a script may have named the wrong file");
+    assert_eq!(home.run(&["restore", "misspelt", "--from", text(&backup)]).exit, 3);
+    let restored = home.ok(&[&restore[..], &["--yes"]].concat());
     assert!(restored.stderr.contains("another cluster"), "{restored:?}");
     assert_eq!(home.ok(&["get", "k"]).stdout, "green\n");
 }
