@@ -92,6 +92,8 @@ impl Danger {
             Danger::GivesUpArchive(_) | Danger::GivesUpStore(_) | Danger::GivesUpSurvivor(_) | Danger::Fork(_) => {
                 [Warn, Warn, Ask, Ask]
             }
+            // Only a person can give up that protection. A restore asks before it looks at the old nodes.
+            Danger::CaKeyOnNodes => [Refuse, Ask, Ask, Ask],
             Danger::RunsBeside(_)
             | Danger::StrangerUnreadable(_)
             | Danger::IdentityUnreadable(_)
@@ -99,7 +101,6 @@ impl Danger {
             | Danger::FormerStoreUnreadable(_)
             | Danger::StoreNotChecked(_)
             | Danger::LeavesStore(_)
-            | Danger::CaKeyOnNodes
             | Danger::RotationOpen => [Warn; 4],
         };
         match (&intent.start, &intent.caller) {

@@ -154,6 +154,15 @@ impl Replacer {
         self.evaluate(&OldNodes::untouched(self.handovers.clone())).takeover.predecessors()
     }
 
+    /// The question that a restore must ask before it gives nodes a CA key, although the old ones had none.
+    pub fn ca_key_question(&self) -> Option<&'static str> {
+        let dangers = self.evaluate(&OldNodes::untouched(self.handovers.clone())).dangers;
+        dangers.contains(&Danger::CaKeyOnNodes).then_some(
+            "give the voters the key of the new CA, although the old cluster has kept its CA key offline\n\
+             a local restore with --external-ca keeps it offline",
+        )
+    }
+
     /// Changes nothing.
     ///
     /// # Errors

@@ -179,6 +179,10 @@ impl Replacer {
                 let restore = same_command().with("--restore", self.section.to.as_deref()?);
                 ("make that store reachable; to give up the writes that only it has: ", last_resort(restore)).into()
             }
+            (Danger::CaKeyOnNodes, _) => {
+                let restore = same_command().with("--restore", self.section.to.as_deref()?);
+                ("to give them the key all the same: ", last_resort(restore)).into()
+            }
             (Danger::PreferredUnreadable, _) => {
                 ("see why: ", raftctl("snapshot list").with_cluster_file(), giving_up()).into()
             }
@@ -211,6 +215,10 @@ impl Replacer {
                  if it replaces the cluster of that archive, set `backup.restore: auto` in the cluster file to restore \
                  its newest state, or `never` to start empty\n\
                  for an earlier state, see docs/emergencies/restore-a-backup.md"
+            }
+            Danger::CaKeyOnNodes => {
+                "to give them the key all the same, run `raftctl snapshot restore` in this container, as in \
+                 docs/emergencies/restore-a-backup.md"
             }
             // Compose has no approvals.
             Danger::RecordedStoreUnreadable(_) if decision.options.is_empty() => {

@@ -31,12 +31,19 @@ fn the_former_store_leads_to_the_newer_archive() {
     shell.ok("raftctl cluster down && mv $RAFTCTL_HOME/demo lost; describe 1 first");
 
     let newer = shell.ok("echo $PWD/second");
-    assert_prints(&mut shell, "raftctl cluster up -d f.yaml --restore first", &format!("instead: {newer}"));
+    assert_prints(&mut shell, "raftctl cluster up -d f.yaml --restore first --yes", &format!("instead: {newer}"));
     let automatic = "raftctl cluster up -d f.yaml --set backup.restore=auto";
     shell.ok("mv second hidden");
     assert_prints(&mut shell, automatic, "which the old cluster has used");
     shell.ok("mv hidden second");
-    assert_prints(&mut shell, automatic, "has kept its CA key offline");
+    assert_prints(&mut shell, automatic, "error[E0247]: the old cluster has kept its CA key offline");
+    for restore in [
+        "cluster up -d f.yaml --restore second",
+        "snapshot restore second --key-file key --data-dir solo --name n1 --listen 127.0.0.1:7101",
+    ] {
+        assert_prints(&mut shell, &format!("raftctl {restore}"), "not confirmed: give the voters the key");
+    }
+    shell.ok(&format!("{automatic} --external-ca && test ! -e $RAFTCTL_HOME/demo/nodes/n1/identity/ca-key.pem"));
     assert_eq!(shell.ok("raftctl get later"), "1");
 }
 

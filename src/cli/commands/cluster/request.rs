@@ -30,6 +30,7 @@ use crate::hosts::access::saved_context;
 use crate::local::clusters::file_of;
 use crate::targets::saved_contexts;
 use crate::targets::selection::{self, How, LocalCluster, Used};
+use crate::terminal::confirm::confirm;
 use crate::text::words::counted;
 
 /// Default name of a cluster.
@@ -69,6 +70,10 @@ impl Request {
             backup_for_new(context, place, &arguments.earlier, spec, arguments.program.as_deref(), &mut replacer)
         };
         let backup = arguments.restore.as_deref().map(read).transpose()?;
+        if let Some(question) = backup.as_ref().filter(|_| !arguments.dry_run).and_then(|_| replacer.ca_key_question())
+        {
+            confirm(context, arguments.yes, question)?;
+        }
         Request { cluster, description, backup: None, unpacked: None, replacer, arguments }.with_backup(backup)
     }
 

@@ -99,7 +99,7 @@ pub struct RestoreArgs {
     #[arg(long)]
     pub copy: bool,
 
-    /// Let a successor fence the old witness without a confirmation
+    /// Skip the confirmations, such as that for fencing the old witness
     #[arg(long)]
     pub yes: bool,
 
@@ -191,6 +191,9 @@ fn read_backup(
     // In a container, the survivors have given the waiting node what a backup file lacks.
     replacer.add_handovers(waiting.iter().flat_map(|waiting| waiting.handovers.clone()));
     let mut verdict = replacer.decide(context, OldNodes::untouched(Vec::new()), None)?;
+    if let Some(question) = replacer.ca_key_question() {
+        confirm(context, arguments.yes, question)?;
+    }
     if !verdict.witnesses.is_empty() {
         let ask =
             |questions: &[Question]| confirm(context, arguments.yes, &warn_of_witnesses(context, questions).join("\n"));
