@@ -1531,7 +1531,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--timeout', '--timeout', [CompletionResultType]::ParameterName, 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]')
             [CompletionResult]::new('--color', '--color', [CompletionResultType]::ParameterName, 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]')
             [CompletionResult]::new('--copy', '--copy', [CompletionResultType]::ParameterName, 'Restore a copy, which refuses the clients of the old cluster; for a test restore, or after a theft')
-            [CompletionResult]::new('--yes', '--yes', [CompletionResultType]::ParameterName, 'Let a successor fence the old witness without a confirmation')
+            [CompletionResult]::new('--yes', '--yes', [CompletionResultType]::ParameterName, 'Skip the confirmations, such as that for fencing the old witness')
             [CompletionResult]::new('--takeover-on-stdin', '--takeover-on-stdin', [CompletionResultType]::ParameterName, 'Read from stdin whether the new cluster is a successor; for the agent on a host')
             [CompletionResult]::new('-q', '-q', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
             [CompletionResult]::new('--quiet', '--quiet', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
@@ -1654,7 +1654,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--exact', '--exact', [CompletionResultType]::ParameterName, 'Also change and remove keys that are different now or new, so that the prefix is exactly as it was')
             [CompletionResult]::new('--dry-run', '--dry-run', [CompletionResultType]::ParameterName, 'Show what would be put, changed and removed, without changing anything')
             [CompletionResult]::new('--values', '--values', [CompletionResultType]::ParameterName, 'With --dry-run, print the values instead of their sizes')
-            [CompletionResult]::new('--yes', '--yes', [CompletionResultType]::ParameterName, 'Skip the confirmations of --exact: if none of the keys existed then, and at a terminal for another cluster''s keys')
+            [CompletionResult]::new('--yes', '--yes', [CompletionResultType]::ParameterName, 'Skip the confirmations of --exact: if none of the keys existed then, and for another cluster''s keys')
             [CompletionResult]::new('--base64', '--base64', [CompletionResultType]::ParameterName, 'Read KEY or PREFIX as base64, and print keys and values as base64')
             [CompletionResult]::new('-q', '-q', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
             [CompletionResult]::new('--quiet', '--quiet', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
@@ -1665,7 +1665,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;recover' {
-            [CompletionResult]::new('--backup', '--backup', [CompletionResultType]::ParameterName, 'File for a copy of the recovered data [default: CLUSTER-recovered-TIME.snap]')
+            [CompletionResult]::new('--backup', '--backup', [CompletionResultType]::ParameterName, 'File for a copy of the recovered data [default: a new one in the state directory]')
             [CompletionResult]::new('--binary', '--binary', [CompletionResultType]::ParameterName, 'Binary for hosts that cannot run this one; repeatable. Nodes keep the version of the survivors')
             [CompletionResult]::new('--prefer', '--prefer', [CompletionResultType]::ParameterName, 'What to continue from if the continuous backup has writes that the survivors lack [default: refuse]')
             [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
@@ -2692,7 +2692,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;cluster;upgrade' {
             [CompletionResult]::new('--binary', '--binary', [CompletionResultType]::ParameterName, 'Binary to install; repeat it for hosts with different architectures [default: this one]')
-            [CompletionResult]::new('--backup', '--backup', [CompletionResultType]::ParameterName, 'File for the backup [default: CLUSTER-before-upgrade-TIME.snap]')
+            [CompletionResult]::new('--backup', '--backup', [CompletionResultType]::ParameterName, 'File for the backup [default: a new one in the state directory]')
             [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')

@@ -1459,7 +1459,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --timeout 'Maximum time for one request or one wait, with a unit: 10s, 500ms [env: RAFTCTL_TIMEOUT]'
             cand --color 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]'
             cand --copy 'Restore a copy, which refuses the clients of the old cluster; for a test restore, or after a theft'
-            cand --yes 'Let a successor fence the old witness without a confirmation'
+            cand --yes 'Skip the confirmations, such as that for fencing the old witness'
             cand --takeover-on-stdin 'Read from stdin whether the new cluster is a successor; for the agent on a host'
             cand -q 'Print only errors to stderr'
             cand --quiet 'Print only errors to stderr'
@@ -1576,7 +1576,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --exact 'Also change and remove keys that are different now or new, so that the prefix is exactly as it was'
             cand --dry-run 'Show what would be put, changed and removed, without changing anything'
             cand --values 'With --dry-run, print the values instead of their sizes'
-            cand --yes 'Skip the confirmations of --exact: if none of the keys existed then, and at a terminal for another cluster''s keys'
+            cand --yes 'Skip the confirmations of --exact: if none of the keys existed then, and for another cluster''s keys'
             cand --base64 'Read KEY or PREFIX as base64, and print keys and values as base64'
             cand -q 'Print only errors to stderr'
             cand --quiet 'Print only errors to stderr'
@@ -1586,7 +1586,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;recover'= {
-            cand --backup 'File for a copy of the recovered data [default: CLUSTER-recovered-TIME.snap]'
+            cand --backup 'File for a copy of the recovered data [default: a new one in the state directory]'
             cand --binary 'Binary for hosts that cannot run this one; repeatable. Nodes keep the version of the survivors'
             cand --prefer 'What to continue from if the continuous backup has writes that the survivors lack [default: refuse]'
             cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
@@ -2564,7 +2564,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;cluster;upgrade'= {
             cand --binary 'Binary to install; repeat it for hosts with different architectures [default: this one]'
-            cand --backup 'File for the backup [default: CLUSTER-before-upgrade-TIME.snap]'
+            cand --backup 'File for the backup [default: a new one in the state directory]'
             cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'

@@ -1406,7 +1406,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_see
 always\t''
 never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l copy -d 'Restore a copy, which refuses the clients of the old cluster; for a test restore, or after a theft'
-complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l yes -d 'Let a successor fence the old witness without a confirmation'
+complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l yes -d 'Skip the confirmations, such as that for fencing the old witness'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -l takeover-on-stdin -d 'Read from stdin whether the new cluster is a successor; for the agent on a host'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand snapshot; and __fish_seen_subcommand_from restore" -s v -l verbose -d 'Print more details to stderr'
@@ -1517,12 +1517,12 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l all -d 'Rest
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l exact -d 'Also change and remove keys that are different now or new, so that the prefix is exactly as it was'
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l dry-run -d 'Show what would be put, changed and removed, without changing anything'
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l values -d 'With --dry-run, print the values instead of their sizes'
-complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l yes -d 'Skip the confirmations of --exact: if none of the keys existed then, and at a terminal for another cluster\'s keys'
+complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l yes -d 'Skip the confirmations of --exact: if none of the keys existed then, and for another cluster\'s keys'
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l base64 -d 'Read KEY or PREFIX as base64, and print keys and values as base64'
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report fence" -l backup -d 'File for a copy of the recovered data [default: CLUSTER-recovered-TIME.snap]' -r -F
+complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report fence" -l backup -d 'File for a copy of the recovered data [default: a new one in the state directory]' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report fence" -l binary -d 'Binary for hosts that cannot run this one; repeatable. Nodes keep the version of the survivors' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand recover; and not __fish_seen_subcommand_from scan plan apply report fence" -l prefer -d 'What to continue from if the continuous backup has writes that the survivors lack [default: refuse]' -r -f -a "archive\t''
 survivor\t''"
@@ -2456,7 +2456,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from restart" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from restart" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -l binary -d 'Binary to install; repeat it for hosts with different architectures [default: this one]' -r -F
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -l backup -d 'File for the backup [default: CLUSTER-before-upgrade-TIME.snap]' -r -F
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -l backup -d 'File for the backup [default: a new one in the state directory]' -r -F
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from upgrade" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"

@@ -106,9 +106,10 @@ impl HostBackend<'_> {
         self.terminal.report(Event::Verdict(&verdict));
     }
 
-    pub(super) fn new_backup_name(&self, occasion: &str) -> PathBuf {
+    /// Not in the current directory: the file is not encrypted, and the cluster file there is often in version control.
+    pub(super) fn new_backup_path(&self, occasion: &str) -> Result<PathBuf, Failure> {
         let time = jiff::Timestamp::now().strftime("%Y%m%dT%H%M%S%.3fZ");
-        format!("{}-{occasion}-{time}.snap", self.hosts.cluster).into()
+        Ok(self.workstation.backup_directory()?.join(format!("{}-{occasion}-{time}.snap", self.hosts.cluster)))
     }
 
     pub(super) fn save_backup(&self, write: impl FnOnce(&Path) -> Result<(), Failure>) -> Result<(), Failure> {
@@ -140,9 +141,10 @@ impl HostBackend<'_> {
     }
 
     pub(super) fn save_old_data(&self, action: &SiteAction, route: &Route) {
-        let path = self.new_backup_name(&format!("old-{}", route.node));
-        let saved = write_new(&path, |temporary| self.save_from_host(action, temporary));
-        self.notify(HostEvent::WritesLost { route, saved: saved.map(|()| path.as_path()) });
+        let saved = self
+            .new_backup_path(&format!("old-{}", route.node))
+            .and_then(|path| write_new(&path, |temporary| self.save_from_host(action, temporary)).map(|()| path));
+        self.notify(HostEvent::WritesLost { route, saved: saved.as_deref().map_err(Failure::clone) });
     }
 }
 

@@ -1,7 +1,5 @@
 //! The checks of a plan for hosts that concern backups and the cluster that is replaced.
 
-use std::path::Path;
-
 use raftctl_cluster::drive::Round;
 use raftctl_cluster::file_failures::check_output_file;
 use raftctl_cluster::plan::Goal;
@@ -18,7 +16,7 @@ impl HostBackend<'_> {
     pub(super) fn choose_backup_file(&self, is_repeated: bool) -> Result<(), Failure> {
         let occasion = if matches!(self.hosts.goal, Goal::Recovered(_)) { "recovered" } else { "before-upgrade" };
         let given = self.hosts.options.backup.filter(|path| !(is_repeated && path.exists()));
-        let path = given.map_or_else(|| self.new_backup_name(occasion), Path::to_path_buf);
+        let path = given.map_or_else(|| self.new_backup_path(occasion), |path| Ok(path.to_path_buf()))?;
         check_output_file(&path, false).map_err(|failure| failure.fix("choose another file with --backup"))?;
         self.hosts.backup.replace(Some(path));
         Ok(())

@@ -87,6 +87,9 @@ pub trait Workstation {
     fn invite(&self, invitation: &InvitationRequest<'_>) -> Result<String, Failure>;
 
     fn fetch_backup(&self, path: &Path) -> Result<(), Failure>;
+
+    /// Creates the private directory for backups that the user has not given a name.
+    fn backup_directory(&self) -> Result<PathBuf, Failure>;
 }
 
 /// What a saved context says about its cluster.

@@ -178,6 +178,10 @@ fn no_answer<T>() -> Result<T, Failure> {
 }
 
 impl Workstation for Bed {
+    fn backup_directory(&self) -> Result<PathBuf, Failure> {
+        Ok(std::env::temp_dir())
+    }
+
     fn saved_context(&self) -> Result<Option<SavedCluster>, Failure> {
         let host =
             |host| SavedHost { node: format!("n{host}"), destination: format!("h{host}"), address: None, local: None };

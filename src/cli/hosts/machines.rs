@@ -1,7 +1,7 @@
 //! A command for a cluster on hosts: it runs the loop, and is the terminal and the workstation of the backend.
 
 use std::cell::{Ref, RefCell};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -10,12 +10,14 @@ use raftctl_backends::hosts::{HostBackend, HostEvent, Hosts, Options, SavedClust
 use raftctl_backends::{Event, Terminal};
 use raftctl_cluster::atomic_file::TemporaryDirectory;
 use raftctl_cluster::drive::{self, Driver, Halt, Round};
+use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::local::LocalCluster;
 use raftctl_cluster::operator::Operator;
 use raftctl_cluster::plan::action::Action;
 use raftctl_cluster::plan::finding::Question;
 use raftctl_cluster::plan::observed::Leader;
 use raftctl_cluster::plan::{Goal, Observed, Patience};
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::NodeConfig;
 use raftctl_diagnostic::Failure;
 use raftctl_diagnostic::advice::raftctl;
@@ -24,6 +26,7 @@ use raftctl_hosts::scratch_directory;
 use raftctl_hosts::transport::OverSsh;
 use raftctl_kv::api::problems::Severity;
 use raftctl_recovery::Frontend;
+use raftctl_storage::disk::{Disk as _, RealDisk};
 
 use super::access::{Access, saved_context};
 use super::visit;
@@ -219,7 +222,7 @@ impl<'a> HostMachines<'a> {
             HostEvent::Created(route) => printer.note(format_args!("{cluster}: created on {route}")),
             HostEvent::BackupSaved(path) => printer.note(format_args!("saved a backup in {}", path.display())),
             HostEvent::WritesLost { route, saved: Ok(path) } => {
-                let path = path.display();
+                let path = quoted_path(path);
                 let message = format!(
                     "{route} has writes that the new cluster lacks; its data is saved in {path}\n\
                      this copies only missing keys: raftctl restore --cluster {cluster} --from {path} --prefix PREFIX\n\
@@ -277,6 +280,12 @@ impl Terminal for HostMachines<'_> {
 impl Workstation for HostMachines<'_> {
     fn saved_context(&self) -> Result<Option<SavedCluster>, Failure> {
         visit::saved_cluster(self.context, &self.cluster.name)
+    }
+
+    fn backup_directory(&self) -> Result<PathBuf, Failure> {
+        let directory = selection::home(&self.context.environment)?.join(".backups");
+        RealDisk.create_directory(&directory).map_err(|error| unwritable(&directory, &error))?;
+        Ok(directory)
     }
 
     fn save_context(&self, hosts: &Observed) -> Result<(), Failure> {

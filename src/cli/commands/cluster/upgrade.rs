@@ -43,7 +43,7 @@ pub struct Args {
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath, conflicts_with_all = ["rollback", "finish"])]
     pub binary: Vec<PathBuf>,
 
-    /// File for the backup [default: CLUSTER-before-upgrade-TIME.snap]
+    /// File for the backup [default: a new one in the state directory]
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath, conflicts_with_all = ["rollback", "finish"])]
     pub backup: Option<PathBuf>,
 

@@ -25,7 +25,7 @@ pub struct Args {
     #[arg(value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     pub file: Option<PathBuf>,
 
-    /// File for a copy of the recovered data [default: CLUSTER-recovered-TIME.snap]
+    /// File for a copy of the recovered data [default: a new one in the state directory]
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath, requires = "file")]
     pub backup: Option<PathBuf>,
 

@@ -143,7 +143,7 @@ fn a_continued_recovery_does_not_give_up_the_later_writes_of_the_old_cluster() {
     let result: Value = serde_json::from_str(&machines.ok("cluster up prod.yaml --yes -o json").stdout).unwrap();
     assert_ne!(machines.run("get order --cluster prod").exit, 0);
     let warnings = result["warnings"].to_string();
-    let saved = warnings.split([' ', '\\']).find(|word| word.starts_with("prod-old-n1-")).expect(&warnings);
+    let saved = warnings.split([' ', '\\']).find(|word| word.contains("/.backups/prod-old-n1-")).expect(&warnings);
     machines.ok(&format!("cluster up prod.yaml --fresh --restore {saved} --yes"));
     assert_eq!(machines.ok("get order --cluster prod").stdout, "1\n");
 }
