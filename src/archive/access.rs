@@ -8,6 +8,7 @@ use std::{fmt, fs};
 use raftctl_kv::codec::text;
 use raftctl_storage::disk::{self, RealDisk};
 use raftctl_storage::layout::{BackupConfig, NodeFile, backup_stores, files, identity_dir};
+use raftctl_transport::identity::{GIT_IGNORE_FILE, add_ignored};
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
@@ -241,6 +242,7 @@ impl Secrets {
     /// Saves the copies in files that only this user can read.
     pub fn save(&self, directory: &Path) -> Result<()> {
         let save = |(name, content): (&str, &str)| {
+            add_ignored(&directory.join(GIT_IGNORE_FILE), &[&format!("{name}-*")])?;
             disk::replace(&RealDisk, &directory.join(format!("{name}{}", self.suffix)), content.as_bytes())
         };
         self.files().try_for_each(save).map_err(unusable(directory))
@@ -253,8 +255,7 @@ impl Secrets {
         let Ok(present) = BackupConfig::read(node_dir) else { return Ok(()) };
         for file in fs::read_dir(&directory).map_err(unusable(&directory))?.flatten() {
             let name = file.file_name().to_string_lossy().into_owned();
-            let end = [KEY, CREDENTIALS, CA].iter().find_map(|start| name.strip_prefix(start));
-            if end.is_some_and(|end| end.len() == self.suffix.len() && end != self.suffix && end != suffix(&present)) {
+            if files::backup_copy_suffix(&name).is_some_and(|end| end != self.suffix && end != suffix(&present)) {
                 fs::remove_file(file.path()).map_err(unusable(&directory))?;
             }
         }

@@ -458,6 +458,10 @@ fn file(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) -> io::Resul
 
 /// A file whose name means something only in `identity/` or in `log/`.
 fn in_own_folder(path: &Path, name: &str) -> Option<&'static KnownFile> {
+    // The directories of clients and of CAs have other names.
+    if files::GIT_IGNORE.has_name(name) && credentials::KEY_NAMES.iter().any(|key| path.with_file_name(key).exists()) {
+        return Some(&files::GIT_IGNORE);
+    }
     let parent = file_name(path.parent()?);
     let folders = [(files::IDENTITY, Folder::Identity), (files::LOG, Folder::Log)];
     let (_, folder) = folders.into_iter().find(|(directory, _)| directory.has_name(&parent))?;

@@ -67,6 +67,9 @@ pub(crate) const REPLACED: &str = "replaced by a newer connection";
 /// The reason that goes with `CloseCode::Removed`. Both sides show it to users, so it does not name a node.
 pub(crate) const REMOVED: &str = "removed from the cluster";
 
+/// How the removed node words that reason.
+pub(crate) const OWN_REMOVAL: &str = "this node was removed from the cluster";
+
 pub(crate) fn is_code(close: &ApplicationClose, code: CloseCode) -> bool {
     close.error_code == VarInt::from_u32(code.number())
 }
@@ -93,7 +96,7 @@ impl fmt::Display for EndReason<'_> {
             // The peer was restarted, or gave up the connection while this process was paused.
             ConnectionError::Reset => f.write_str("it no longer knows this connection"),
             ConnectionError::LocallyClosed => f.write_str("this side closed the connection"),
-            error if says_removed(error) => f.write_str("this node was removed from the cluster"),
+            error if says_removed(error) => f.write_str(OWN_REMOVAL),
             ConnectionError::ApplicationClosed(close) if close.reason.is_empty() => {
                 write!(f, "it closed the connection (code {})", close.error_code)
             }

@@ -436,6 +436,11 @@ fn dial_error(address: SocketAddr, error: ConnectionError) -> DialError {
     }
 }
 
+/// Whether the certificate was refused because the cluster has removed its node.
+pub fn is_refused_as_removed(error: &DialError) -> bool {
+    matches!(error, DialError::RefusedCertificate { because, .. } if because == crate::close::OWN_REMOVAL)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,9 +1,11 @@
 //! Files that a command generates for other tools: prints them, or writes them to a directory.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use raftctl_cluster::file_failures::unwritable;
 use raftctl_diagnostic::advice::same_command;
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_transport::identity::add_ignored;
 use serde::Serialize;
 
 use crate::Context;
@@ -31,19 +33,29 @@ pub struct Generated {
 
 /// Writes the files to the directory that the user named, or prints them.
 pub fn deliver(context: &Context, files: &[Generated], out: OutArgs) -> Result<(), Failure> {
-    deliver_by(context, files, out, write_open_file)
+    deliver_by(context, files, out, None)
 }
 
-/// `deliver` for files that only their owner may read.
-pub fn deliver_with_secret(context: &Context, files: &[Generated], out: OutArgs) -> Result<(), Failure> {
-    deliver_by(context, files, out, write_file)
+/// `deliver` for files that only their owner may read. The first one has the secret, so it is added to each of the
+/// `ignore_files` beside it, such as `.gitignore`.
+pub fn deliver_with_secret(
+    context: &Context,
+    files: &[Generated],
+    out: OutArgs,
+    ignore_files: &[&str],
+) -> Result<(), Failure> {
+    deliver_by(context, files, out, Some(ignore_files))
 }
 
-type WriteFile = fn(&std::path::Path, &[u8]) -> Result<(), Failure>;
-
-fn deliver_by(context: &Context, files: &[Generated], out: OutArgs, write_one: WriteFile) -> Result<(), Failure> {
+/// `ignore_files` is none for files that everybody may read.
+fn deliver_by(
+    context: &Context,
+    files: &[Generated],
+    out: OutArgs,
+    ignore_files: Option<&[&str]>,
+) -> Result<(), Failure> {
     match out.out {
-        Some(directory) => write(context, files, &directory, out.force, write_one)?,
+        Some(directory) => write(context, files, &directory, out.force, ignore_files)?,
         None if !context.printer.is_table() => context.printer.document("raftctl.files/v1", &object! { files })?,
         None => {
             for file in files {
@@ -61,9 +73,9 @@ fn deliver_by(context: &Context, files: &[Generated], out: OutArgs, write_one: W
 fn write(
     context: &Context,
     files: &[Generated],
-    directory: &std::path::Path,
+    directory: &Path,
     force: bool,
-    write_one: WriteFile,
+    ignore_files: Option<&[&str]>,
 ) -> Result<(), Failure> {
     // Existing files with the same text may stay: clusters share the alerts for Prometheus.
     let is_same = |file: &Generated| {
@@ -78,6 +90,14 @@ fn write(
     std::fs::create_dir_all(directory).map_err(|error| {
         Failure::new(Code::Unwritable, format!("cannot create {}", directory.display())).because(&error)
     })?;
+    for list in ignore_files.unwrap_or_default().iter().map(|name| directory.join(name)) {
+        let name = &files[0].name;
+        let fix = format!("make it a regular file with the line /{name}, or choose another directory");
+        if add_ignored(&list, &[name]).map_err(|error| unwritable(&list, &error).fix(fix))? {
+            context.printer.note(format_args!("{}: added {name}, which has a secret", list.display()));
+        }
+    }
+    let write_one = if ignore_files.is_some() { write_file } else { write_open_file };
     let mut written = Vec::new();
     for file in files {
         let path = directory.join(&file.name);

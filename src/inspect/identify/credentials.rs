@@ -12,7 +12,7 @@ use super::Finding;
 
 /// The names that raftctl gives to certificates, and those of private keys in PEM.
 const CERTIFICATE_NAMES: [&str; 2] = ["cert.pem", "ca.pem"];
-const KEY_NAMES: [&str; 2] = ["key.pem", "ca-key.pem"];
+pub(super) const KEY_NAMES: [&str; 2] = ["key.pem", "ca-key.pem"];
 
 /// A key that is not in PEM, so that only its name identifies it.
 pub(super) const RESET_KEY: &str = "reset.key";

@@ -68,6 +68,7 @@ known_files! {
     CLIENTS: Identity "clients.json", "known-clients", "the list of issued certificates; it grants nothing";
     SPARE_CA: Identity "spare-ca.json", "spare-ca", "the spare CA, with a private key that is not shown";
     EXTERNAL_CA: Identity "external-ca", "external-ca", "a note that the admin keeps the CA key offline";
+    GIT_IGNORE: Identity ".gitignore", "git-ignore", "the names of the files with secrets, which git must not stage";
     BACKUP_KEY: Identity "backup-key" + suffix, "backup-key", "the key of the archive, which is not shown";
     BACKUP_CREDENTIALS: Identity "backup-credentials" + suffix, "backup-credentials",
         "the credentials for the archive's store, which are not shown";
@@ -102,6 +103,13 @@ impl KnownFile {
     pub fn has_name(&self, name: &str) -> bool {
         if self.is_prefix { name.starts_with(self.name) } else { name == self.name }
     }
+}
+
+/// The end of the name, such as `-0123abcd`, if it is that of a delivered copy of the backup's key, credentials or CA.
+pub fn backup_copy_suffix(name: &str) -> Option<&str> {
+    let suffix = [BACKUP_KEY, BACKUP_CREDENTIALS, BACKUP_CA].iter().find_map(|file| name.strip_prefix(file.name))?;
+    let digits = suffix.strip_prefix('-')?;
+    (digits.len() == 8 && digits.bytes().all(|digit| digit.is_ascii_hexdigit())).then_some(suffix)
 }
 
 /// The file with this name in a folder; none if a node writes no such file.

@@ -180,8 +180,18 @@ impl Authority {
         Ok(Authority { cluster: facts.name.cluster, certificates, issuer, spare: None }.with_spare(spare))
     }
 
-    /// Whether a directory has the key of its signing CA. A demoted voter keeps a key that a rotation may have outdated.
-    /// It takes no lock, which a paused node may hold.
+    /// As `load`. During a rotation, it returns the old CA if the directory does not have the new key yet.
+    pub fn load_any(directory: &Path) -> Result<Authority, IdentityError> {
+        Authority::load(directory).or_else(|error| {
+            let certificates = read_certificates(&directory.join(AUTHORITIES_FILE))?;
+            let old = certificates.last().ok_or(error)?;
+            let key = read_key(&directory.join(AUTHORITY_KEY_FILE), &CertificateFacts::of(old)?.public_key)?;
+            Authority::from_parts(&[old.to_vec()], key.secret_pkcs8_der())
+        })
+    }
+
+    /// Whether a directory has the key of its signing CA, and not one that a rotation has outdated. It takes no lock,
+    /// which a paused node may hold.
     pub fn has_key_in(directory: &Path) -> bool {
         let certificates = read_certificates(&directory.join(AUTHORITIES_FILE)).ok();
         let facts = certificates.and_then(|all| CertificateFacts::of(all.first()?).ok());

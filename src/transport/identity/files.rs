@@ -11,6 +11,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use rustls::sign::CertifiedKey;
 
 use super::IdentityError;
+use super::ignore_file::{GIT_IGNORE_FILE, add_ignored};
 use crate::client_verifier::{SUPPORTED_KEYS, explain};
 use crate::endpoint::crypto_provider;
 
@@ -32,6 +33,7 @@ pub(super) fn write_files(directory: &Path, files: &[(&str, Vec<u8>, u32)]) -> R
         .create(directory)
         .map_err(|source| failed(directory, source))?;
     let _lock = lock(directory, File::lock);
+    keep_out_of_git(directory, files)?;
     for (name, bytes, mode) in files {
         let staged = staging_path(&directory.join(name));
         stage(&staged, bytes, *mode).map_err(|source| failed(&staged, source))?;
@@ -41,6 +43,19 @@ pub(super) fn write_files(directory: &Path, files: &[(&str, Vec<u8>, u32)]) -> R
         fs::rename(staging_path(&path), &path).map_err(|source| failed(&path, source))?;
     }
     File::open(directory).and_then(|directory| directory.sync_all()).map_err(|source| failed(directory, source))
+}
+
+/// Lists the private files in the `.gitignore` of their directory, also under their temporary names.
+fn keep_out_of_git(directory: &Path, files: &[(&str, Vec<u8>, u32)]) -> Result<(), IdentityError> {
+    let private = || files.iter().filter(|(.., mode)| *mode == PRIVATE_FILE_MODE).map(|(name, ..)| *name);
+    let staged: Vec<String> = private().map(|name| staging_path(Path::new(name)).display().to_string()).collect();
+    let names: Vec<&str> = private().chain(staged.iter().map(String::as_str)).collect();
+    let path = directory.join(GIT_IGNORE_FILE);
+    match add_ignored(&path, &names) {
+        // A renewal adds no file that git could stage, and its failure would lock the holder out.
+        Err(_) if private().all(|name| directory.join(name).exists()) => Ok(()),
+        added => added.map(drop).map_err(|source| IdentityError::Write { path, source }),
+    }
 }
 
 /// Locks a directory until the result is dropped, so that nobody mixes the files of two renewals. Without a lock, as on
@@ -180,7 +195,8 @@ fn read_small_file(path: &Path) -> Result<Vec<u8>, IdentityError> {
     fs::read(path).map_err(read)
 }
 
-fn staging_path(path: &Path) -> PathBuf {
+/// The name that a file has until it is complete. A crash may leave it.
+pub fn staging_path(path: &Path) -> PathBuf {
     let mut staged = path.as_os_str().to_owned();
     staged.push(".new");
     staged.into()

@@ -16,6 +16,7 @@ mod external;
 mod facts;
 mod files;
 mod handover;
+mod ignore_file;
 mod inheritance;
 mod latest;
 mod lifetimes;
@@ -60,8 +61,9 @@ pub use external::External;
 pub(crate) use external::has_own_common_name;
 pub use facts::{CertificateFacts, ISSUER_HASH_BYTES, authority_hash, authority_text};
 pub(crate) use facts::{expiry_of, signer_among};
-pub use files::{pem_of, read_certificates};
+pub use files::{pem_of, read_certificates, staging_path};
 pub use handover::{Handover, KeepRequest, UsedWitness};
+pub use ignore_file::{GIT_IGNORE_FILE, add_ignored};
 pub use inheritance::Inheritance;
 pub(crate) use latest::SUCCESSOR_FILE;
 pub use lifetimes::Anchors;
@@ -608,7 +610,7 @@ mod tests {
             assert_eq!(mode(&directory.join(file)), PRIVATE_FILE_MODE);
         }
         let all = fs::read_dir(&directory).unwrap().count();
-        assert_eq!(all, 4, "no temporary file is left");
+        assert_eq!(all, 5, "no temporary file is left");
     }
 
     /// Attack: private keys that other users can read, or that belong to another user.

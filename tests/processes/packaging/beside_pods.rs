@@ -59,16 +59,6 @@ fn an_identity_in_a_secret_is_not_told_to_renew_itself() {
     assert_fails_with(&mut reader, &format!("{raftctl} cert rotate --client"), "replace its Secret");
 }
 
-#[test]
-fn generating_a_compose_file_keeps_the_dockerignore_of_the_user() {
-    let home = Home::new();
-    let mut reader = home.reader();
-    let generate = "raftctl generate compose raftctl.yaml --out . --force";
-    reader.ok(&format!("raftctl config init && {generate} && grep -x compose.yaml .dockerignore"));
-    assert!(reader.ok(&format!("echo mine >.dockerignore && {generate}")).contains("add the line compose.yaml"));
-    assert_eq!(reader.ok("cat .dockerignore"), "mine");
-}
-
 /// The command sees a machine whose memory is nearly used up, so it must not grow.
 #[test]
 #[ignore = "thorough"]

@@ -11,10 +11,11 @@ use raftctl_cluster::spec::{self, Source, Spec};
 use raftctl_diagnostic::{Exit, Failure};
 use raftctl_recovery::archives::unusable;
 use raftctl_storage::layout::EtcdAddress;
+use raftctl_transport::identity::GIT_IGNORE_FILE;
 
 use crate::Context;
 use crate::base::facts;
-use crate::terminal::generated_files::{Generated, OutArgs, deliver, deliver_with_secret};
+use crate::terminal::generated_files::{OutArgs, deliver, deliver_with_secret};
 
 mod containers;
 mod dashboard;
@@ -121,12 +122,8 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
             let backup_files = &secrets.files().collect::<Vec<_>>();
             let options =
                 containers::Options { secret: &secret(&out, containers::COMPOSE_FILE), no_create, backup_files };
-            let mut files = containers::compose(&spec, &options);
-            files.extend(docker_ignore(context, &out));
-            deliver_with_secret(context, &files, out)?;
-            context
-                .printer
-                .note("on one host, all deployments with this cluster name share their containers and volumes");
+            let files = containers::compose(&spec, &options);
+            deliver_with_secret(context, &files, out, &[GIT_IGNORE_FILE, ".dockerignore"])?;
         }
         Command::Kubernetes(KubernetesArgs { file, image, secret: own, pods, no_create, out }) => {
             let spec = read(context, &file, "with a Kustomize patch")?;
@@ -150,7 +147,8 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
                 &pods,
                 &containers::Options { secret, no_create, backup_files: &[] },
             );
-            deliver_with_secret(context, &[manifest], out)?;
+            // With a Secret of the user, the manifest has none, and belongs into git.
+            deliver_with_secret(context, &[manifest], out, if own.is_some() { &[] } else { &[GIT_IGNORE_FILE] })?;
         }
         Command::Prometheus(arguments) if arguments.kubernetes => {
             deliver(context, &prometheus::for_kubernetes(), arguments.out)?
@@ -216,21 +214,6 @@ fn notes(spec: &Spec, how: &str) -> Vec<String> {
         }),
     ];
     notes.into_iter().flatten().collect()
-}
-
-/// A `.dockerignore` that keeps the secret out of images that are built in the same directory. An existing one belongs
-/// to the user, so even `--force` does not replace it.
-fn docker_ignore(context: &Context, out: &OutArgs) -> Option<Generated> {
-    let (name, ignored) = (".dockerignore", containers::COMPOSE_FILE);
-    let Some(existing) = out.out.as_ref().map(|directory| directory.join(name)).filter(|path| path.exists()) else {
-        let content = format!("# This file has the secret of the raftctl cluster.\n{ignored}\n");
-        return Some(Generated { name: name.to_owned(), content });
-    };
-    if !std::fs::read_to_string(&existing).is_ok_and(|text| text.lines().any(|line| line.trim() == ignored)) {
-        let existing = existing.display();
-        context.printer.warning(format_args!("add the line {ignored} to {existing}, so that no image gets the secret"));
-    }
-    None
 }
 
 /// The secret of the file that `--out` would replace, so that the same command writes the same file.
