@@ -2184,7 +2184,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;config;init' {
             [CompletionResult]::new('--nodes', '--nodes', [CompletionResultType]::ParameterName, 'Number of nodes')
-            [CompletionResult]::new('--name', '--name', [CompletionResultType]::ParameterName, 'Name of the cluster')
+            [CompletionResult]::new('--name', '--name', [CompletionResultType]::ParameterName, 'Name of the cluster [default: that in the file that is overwritten, or the name of the file''s directory]')
             [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')

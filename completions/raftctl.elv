@@ -2081,7 +2081,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;config;init'= {
             cand --nodes 'Number of nodes'
-            cand --name 'Name of the cluster'
+            cand --name 'Name of the cluster [default: that in the file that is overwritten, or the name of the file''s directory]'
             cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'

@@ -2001,7 +2001,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand config; and not __fish_s
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and not __fish_seen_subcommand_from init check schema view set apply export history" -f -a "export" -d 'Print the cluster as a cluster file'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and not __fish_seen_subcommand_from init check schema view set apply export history" -f -a "history" -d 'Show who changed which cluster-wide setting, and when'
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -l nodes -d 'Number of nodes' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -l name -d 'Name of the cluster' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -l name -d 'Name of the cluster [default: that in the file that is overwritten, or the name of the file\'s directory]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -l cluster -d 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -l endpoint -d 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand config; and __fish_seen_subcommand_from init" -l identity -d 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]' -r -f -a "(__fish_complete_directories)"

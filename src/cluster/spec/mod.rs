@@ -42,7 +42,7 @@ pub use hosts::is_destination;
 pub use locate::{Place, Step, value_at};
 pub use read::{Source, check, nearest, parse, parse_clients, read, read_to_start};
 pub use schema::schema;
-pub use starter::starter;
+pub use starter::{name_after, starter};
 pub(crate) use table::address_matches;
 pub use table::{OF_CLUSTER, OF_NODE, Setting, WITNESS, is_of_backup, is_shared, shared_facts};
 

@@ -2,10 +2,11 @@
 //! other keys with their defaults in comments.
 
 use core::fmt::Write as _;
+use std::path::Path;
 
-use super::MemberRole;
 use super::schema::about;
 use super::table::{self, Described, SECTIONS};
+use super::{MemberRole, NAME_LENGTH_MAX};
 
 /// Example for `advertise`, the only key without a default.
 const ADVERTISE_EXAMPLE: &str = "127.0.0.1:7101";
@@ -18,6 +19,21 @@ const HEAD: &str = "\
 ";
 
 const HOSTS: &str = "# On real machines, give each node a `host` (an SSH destination), and perhaps a `data_dir`.";
+
+/// A cluster's name for the project in this directory. Compose names volumes after it, so two projects need two names.
+pub fn name_after(directory: &Path) -> String {
+    let given = directory.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
+    let words: Vec<&str> =
+        given.split(|one: char| !one.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    let mut name = words.join("-");
+    if given.is_ascii() && (1..=NAME_LENGTH_MAX).contains(&name.len()) {
+        return name;
+    }
+    // A checksum (FNV-1a) stands for the characters that are lost.
+    let checksum = given.bytes().fold(0x811c_9dc5_u32, |sum, byte| (sum ^ u32::from(byte)).wrapping_mul(0x0100_0193));
+    name.truncate(NAME_LENGTH_MAX - "-01234567".len());
+    format!("{}-{checksum:08x}", if name.is_empty() { "cluster" } else { name.trim_end_matches('-') })
+}
 
 /// The text of the file. The caller must have checked the name and the number of nodes.
 pub fn starter(cluster: &str, nodes: usize) -> String {
@@ -82,6 +98,17 @@ mod tests {
     use super::super::read::{Source, check, parse, read};
     use super::super::{NODES_MAX, schema, walk};
     use super::*;
+
+    #[test]
+    fn directories_give_valid_names_and_lost_characters_still_count() {
+        let name = |directory: &str| name_after(Path::new(directory));
+        assert_eq!([name("/src/shop"), name("/src/My Shop_v2.")], ["shop", "my-shop-v2"]);
+        let long = "a".repeat(NAME_LENGTH_MAX);
+        let odd =
+            ["/", "/магазин", "/склад", "/shop-店", "/shop-庫", &format!("{long}1"), &format!("{long}2")].map(name);
+        assert!(odd.iter().all(|name| super::super::is_name(name)), "{odd:?}");
+        assert_eq!(std::collections::BTreeSet::from_iter(&odd).len(), odd.len());
+    }
 
     #[test]
     fn the_starter_file_contains_only_defaults() {

@@ -20,7 +20,7 @@ fn generate() -> Option<(Bed, Reader)> {
     let (bed, mut reader) = start("docker")?;
     reader.replacements =
         vec![("~/raftctl".into(), format!("'{PROJECT}'")), ("$(command -v raftctl)".into(), "small".into())];
-    reader.follow(DEPLOY, &["## Before you start", "## 1."]);
+    reader.follow_with(DEPLOY, &["## Before you start", "## 1."], &[("config init", "config init --name demo")]);
     Some((bed, reader))
 }
 

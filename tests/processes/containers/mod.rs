@@ -52,6 +52,7 @@ fn add_backup(bed: &Bed, reader: &mut Reader, port: u16) -> Option<Store> {
     let endpoint = format!("endpoint=http://10.9.0.1:{port}");
     reader.ok(&format!(
         r#"export AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=sesame STORE='{endpoint}' && openssl rand -hex 32 >backup.key &&
+        sed -i '/^backup:$/d' raftctl.yaml &&
         printf 'backup:\n  to: s3://backups/demo?%s\n  key_file: backup.key\n' "$STORE&credentials=$PWD/credentials" >>raftctl.yaml"#
     ));
     reader.replacements.push(("region=eu-central-1".into(), endpoint));

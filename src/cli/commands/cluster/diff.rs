@@ -26,7 +26,7 @@ use crate::terminal::plan::Plan;
 #[command(after_help = "\
 Examples:
   raftctl cluster diff
-  raftctl config init
+  raftctl config init --name demo
   raftctl cluster diff raftctl.yaml
   raftctl cluster diff raftctl.yaml --set http=off
   raftctl cluster diff -o json | jq -r '.differences[].key'

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use raftctl_cluster::local::{LocalCluster, free_name};
 use raftctl_cluster::quoting::quoted_path;
-use raftctl_cluster::spec::{Source, starter};
+use raftctl_cluster::spec::{self, Source, name_after, starter};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 
@@ -34,9 +34,9 @@ pub struct Args {
     #[arg(long, value_name = "N", default_value = "3", value_parser = clap::value_parser!(u8).range(1..=9))]
     pub nodes: u8,
 
-    /// Name of the cluster
-    #[arg(long, value_name = "NAME", default_value = "demo", value_parser = cluster_name)]
-    pub name: String,
+    /// Name of the cluster [default: that in the file that is overwritten, or the name of the file's directory]
+    #[arg(long, value_name = "NAME", value_parser = cluster_name)]
+    pub name: Option<String>,
 
     /// Overwrite an existing file
     #[arg(long)]
@@ -44,7 +44,6 @@ pub struct Args {
 }
 
 pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
-    let content = starter(&arguments.name, usize::from(arguments.nodes));
     let file = &arguments.file;
     let is_printed = file.as_os_str() == "-";
     let name = match (is_printed, file.file_name()) {
@@ -56,11 +55,16 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
         }
     };
     let directory = file.parent().unwrap_or(Path::new(""));
+    let cluster = match arguments.name.clone().or_else(|| name_in(file).filter(|_| !is_printed)) {
+        Some(name) => name,
+        None => name_after(&resolved(directory)?),
+    };
+    let content = starter(&cluster, usize::from(arguments.nodes));
     let out = OutArgs { out: (!is_printed).then(|| directory.to_path_buf()), force: arguments.force };
     deliver(context, &[Generated { name, content }], out)?;
     if !is_printed {
         let start = raftctl("cluster up").with(quoted_path(file));
-        context.printer.next_step(match cluster_of_other_file(context, arguments) {
+        context.printer.next_step(match cluster_of_other_file(context, &cluster, file) {
             None => ("start the cluster with: ".to_owned(), start),
             Some(other) => (
                 format!("{} belongs to another file; start a second cluster with: ", other.name),
@@ -71,10 +75,24 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
     Ok(Exit::Done)
 }
 
+/// The name in an existing file. With another one, a Compose project would lose its volumes.
+fn name_in(file: &Path) -> Option<String> {
+    let spec = file.is_file().then(|| spec::read(&Source::File(file.to_owned()), None, &[]))?;
+    spec.ok().map(|spec| spec.cluster)
+}
+
+/// A path of the directory that ends with its name. The directory may not exist yet.
+fn resolved(directory: &Path) -> Result<PathBuf, Failure> {
+    let directory = Path::new(".").join(directory);
+    directory.canonicalize().or_else(|_| std::path::absolute(&directory)).map_err(|error| {
+        Failure::new(Code::Unreadable, "cannot find the name of the directory").because(&error).fix("use --name")
+    })
+}
+
 /// The cluster with the name in the new file, if it was created from another file. If that cannot be found out,
 /// `cluster up` will say why.
-fn cluster_of_other_file(context: &Context, arguments: &Args) -> Option<LocalCluster> {
-    let cluster = selection::find(&selection::home(&context.environment).ok()?, &arguments.name)?;
+fn cluster_of_other_file(context: &Context, name: &str, file: &Path) -> Option<LocalCluster> {
+    let cluster = selection::find(&selection::home(&context.environment).ok()?, name)?;
     let known = file_of(&cluster)?;
-    (Source::File(arguments.file.clone()).stored_path() != Some(known)).then_some(cluster)
+    (Source::File(file.to_owned()).stored_path() != Some(known)).then_some(cluster)
 }
