@@ -43,6 +43,7 @@ const PURE: &[&str] = &[
     "cluster/plan",
     "cluster/replacing",
     "archive/rules",
+    "node/surplus_keys/rules.rs",
     "raft",
     "state_machine",
     "replica",

@@ -28,7 +28,7 @@ pub fn refuse_source_inside(sources: &[&Path], moment: Option<String>, deleted: 
 
 /// Creates a file whose name appears only when it is complete.
 pub fn write_new(path: &Path, write: impl FnOnce(&Path) -> Result<(), Failure>) -> Result<(), Failure> {
-    let temporary = Temporary::beside(path);
+    let temporary = Temporary::for_data(path);
     write(temporary.path())?;
     publish_new(temporary.path(), path).map_err(|error| unwritable(path, &error))
 }

@@ -11,6 +11,8 @@ use raftctl_system::files::names_open_file;
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
 
+use crate::cleanup::{self, Cleanup};
+
 /// Writes a file that only its owner can read.
 ///
 /// # Errors
@@ -31,7 +33,7 @@ pub fn write_public(path: &Path, content: &[u8]) -> io::Result<()> {
 /// not tell containers apart.
 fn write(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
     refuse_special(path)?;
-    let temporary = Temporary(disk::parent(path).join(format!(".raftctl-{:016x}.tmp", rand::random::<u64>())));
+    let temporary = Temporary::at(disk::parent(path).join(format!(".raftctl-{:016x}.tmp", rand::random::<u64>())));
     let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(temporary.path())?;
     file.write_all(content)?;
     sync(&file)?;
@@ -39,30 +41,50 @@ fn write(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
 }
 
 /// An unfinished file, which is removed unless it gets its final name.
-pub struct Temporary(PathBuf);
+pub struct Temporary {
+    path: PathBuf,
+    cleanup: Option<Cleanup>,
+}
 
 impl Temporary {
+    fn at(path: PathBuf) -> Temporary {
+        Temporary { path, cleanup: None }
+    }
+
     /// A file in the same directory as `place`, with the id of this process in its name.
     pub fn beside(place: &Path) -> Temporary {
         let mut name = place.to_path_buf().into_os_string();
         name.push(format!(".{}.tmp", std::process::id()));
-        Temporary(PathBuf::from(name))
+        Temporary::at(PathBuf::from(name))
+    }
+
+    /// `beside` for a file with the cluster's data, which is also removed if a signal ends this process.
+    pub fn for_data(place: &Path) -> Temporary {
+        Temporary::beside(place).with_cleanup()
+    }
+
+    fn with_cleanup(mut self) -> Temporary {
+        self.cleanup = Cleanup::start(&self.path);
+        self
     }
 
     pub fn path(&self) -> &Path {
-        &self.0
+        &self.path
     }
 }
 
 impl Drop for Temporary {
     fn drop(&mut self) {
         // A renamed file no longer exists under this name.
-        let _ = fs::remove_file(&self.0);
+        let _ = fs::remove_file(&self.path);
     }
 }
 
 /// An unfinished directory, which is removed with all its files.
-pub struct TemporaryDirectory(Temporary);
+pub struct TemporaryDirectory {
+    place: Temporary,
+    _held: Option<fs::File>,
+}
 
 impl TemporaryDirectory {
     /// A directory next to `place`, with the id of this process in its name.
@@ -70,25 +92,39 @@ impl TemporaryDirectory {
     /// # Errors
     /// The directory cannot be created.
     pub fn beside(place: &Path) -> io::Result<TemporaryDirectory> {
-        let mut name = place.as_os_str().to_owned();
-        name.push(".d");
-        let made = TemporaryDirectory(Temporary::beside(Path::new(&name)));
+        TemporaryDirectory::create(Temporary::beside(&place.with_added_extension("d")))
+    }
+
+    /// `beside` for the cluster's data, which is also removed if a signal ends this process.
+    ///
+    /// # Errors
+    /// The directory cannot be created.
+    pub fn for_data(place: &Path) -> io::Result<TemporaryDirectory> {
+        TemporaryDirectory::create(Temporary::for_data(&place.with_added_extension("d")))
+    }
+
+    fn create(place: Temporary) -> io::Result<TemporaryDirectory> {
+        let made = TemporaryDirectory { place, _held: None };
         RealDisk.create_directory(made.path())?;
         Ok(made)
     }
 
-    /// A new directory at `path`, which only this user can enter.
+    /// A private directory for data or keys below `TMPDIR`, which is removed however this process ends. `purpose`
+    /// becomes part of its name.
     ///
     /// # Errors
-    /// The directory exists, or cannot be created.
-    pub fn private(path: &Path) -> io::Result<TemporaryDirectory> {
+    /// The directory cannot be created.
+    pub fn scratch(purpose: &str) -> io::Result<TemporaryDirectory> {
         use std::os::unix::fs::DirBuilderExt as _;
-        fs::DirBuilder::new().mode(0o700).create(path)?;
-        Ok(TemporaryDirectory(Temporary(path.to_owned())))
+        let parent = std::env::temp_dir();
+        cleanup::remove_abandoned(&parent);
+        let path = parent.join(format!("{}{purpose}-{:016x}", cleanup::SCRATCH_PREFIX, rand::random::<u64>()));
+        fs::DirBuilder::new().mode(0o700).create(&path)?;
+        Ok(TemporaryDirectory { _held: cleanup::hold(&path), place: Temporary::at(path).with_cleanup() })
     }
 
     pub fn path(&self) -> &Path {
-        self.0.path()
+        self.place.path()
     }
 }
 

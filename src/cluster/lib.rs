@@ -23,6 +23,7 @@ pub mod applied;
 pub mod atomic_file;
 pub mod carry_out;
 pub mod check;
+pub mod cleanup;
 pub mod damage;
 pub mod declared;
 pub mod drive;

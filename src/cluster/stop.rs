@@ -144,11 +144,16 @@ pub fn remove_directory(directory: &Path) -> Result<(), StopError> {
 }
 
 /// Waits until a node that the cluster has removed is down, and deletes its data with `purge`. No other node can use
-/// the data.
+/// the data. Without `purge`, `give_up_keys` gets its directory.
 ///
 /// # Errors
-/// The node is still running, or its data cannot be deleted.
-pub fn retire(node: &LocalNode, purge: bool, on_progress: OnProgress<'_>) -> Result<(), StopError> {
+/// The node is still running, or its data or keys cannot be deleted.
+pub fn retire(
+    node: &LocalNode,
+    purge: bool,
+    give_up_keys: fn(&Path) -> io::Result<()>,
+    on_progress: OnProgress<'_>,
+) -> Result<(), StopError> {
     let directory = &node.directory;
     process::wait_until_down(std::slice::from_ref(directory), STOP_TIMEOUT);
     stop_removed(node, on_progress)?;
@@ -158,6 +163,8 @@ pub fn retire(node: &LocalNode, purge: bool, on_progress: OnProgress<'_>) -> Res
         return Ok(());
     }
     layout::note_removed(directory).map_err(|source| StopError::Unusable { directory: directory.clone(), source })?;
+    give_up_keys(directory)
+        .map_err(|source| StopError::Remove { directory: layout::identity_dir(directory), source })?;
     // The cluster's directory may have only a link to the node's directory.
     let place = std::fs::canonicalize(directory).unwrap_or_else(|_| directory.clone());
     on_progress(Progress::Retired { node: &node.name, data: Some(&place) });

@@ -16,6 +16,7 @@ pub mod binaries;
 pub mod error;
 pub mod fleet;
 pub mod former_hosts;
+pub mod former_member;
 pub mod new_witness;
 pub mod old_witness;
 pub mod parallel;
@@ -36,9 +37,8 @@ use crate::error::unwritable;
 
 /// A private directory for the files of this command.
 pub fn scratch_directory() -> Result<TemporaryDirectory, Failure> {
-    let place = std::env::temp_dir().join(format!("raftctl-{:016x}", rand::random::<u64>()));
     let fix = "set TMPDIR to a directory that you can write to";
-    TemporaryDirectory::beside(&place).map_err(|error| unwritable(&place, &error).fix(fix))
+    TemporaryDirectory::scratch("files").map_err(|error| unwritable(&std::env::temp_dir(), &error).fix(fix))
 }
 
 fn block_on<T>(work: impl Future<Output = T>) -> Result<T, Failure> {

@@ -31,6 +31,7 @@ use ring::digest::{SHA256, digest};
 use crate::cert_renewal::is_due;
 use crate::pending_signatures::PendingSignatures;
 use crate::principal::Principal;
+use crate::surplus_keys::{self, Evidence};
 
 /// Refusal of a newcomer without a valid token. The text is the same for every reason, so that an attacker does not
 /// learn which part of a guess was right.
@@ -250,6 +251,14 @@ impl AccessControl {
         authority.save(&self.directory)?;
         self.authority = Some(authority);
         Ok(())
+    }
+
+    /// Deletes the authority's key, if the evidence allows that.
+    pub(crate) fn delete_surplus_key(&mut self, config: &Config, evidence: &Evidence) -> std::io::Result<()> {
+        let dir = self.directory.parent().expect("the identity is in the node's directory");
+        let deleted = surplus_keys::delete(dir, Some(config), evidence);
+        self.authority = Authority::load(&self.directory).ok();
+        deleted
     }
 
     /// A new client, which may do nothing before `set_rights`. `speaks`: the newest version of log entries that its

@@ -1,21 +1,24 @@
 //! Renews the node's certificate after two thirds of its validity, when another authority signs now, or when the
 //! certificate was made while the clock was ahead. A node with the authority's key signs its own certificate; other
-//! nodes send a request to a voter. A voter without that key also requests the key.
+//! nodes send a request to a voter. A voter without that key also requests the key, and a demoted voter asks whether it
+//! may delete its copy.
 //!
 //! This is a task of its own. It sends requests like any client, with the node's certificate, and writes no file: the
 //! event loop gets its results.
 
 use core::time::Duration;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, CertifyRequest, Refused, Request, RequestBody};
-use raftctl_raft::NodeId;
-use raftctl_transport::Dialer;
+use raftctl_raft::{Config, Index, NodeId};
 use raftctl_transport::identity::{CertificateFacts, Identity, SigningRequest};
+use raftctl_transport::{ClientConnection, Dialer};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, timeout_at};
 
 use crate::access_control::sign_with_own_key;
+use crate::surplus_keys::{Report, confirmations};
 
 /// Divisor of a certificate's lifetime. The certificate is renewed when only that part, a third, is left.
 const RENEWED_BEFORE_END_PART: i32 = 3;
@@ -35,7 +38,9 @@ const UNUSED_RETRY_AFTER: Duration = Duration::from_secs(3_600);
 const CLOCK_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Time limit for the answer of one member.
-const ANSWER_TIME_MAX: Duration = Duration::from_secs(3);
+pub(crate) const ANSWER_TIME_MAX: Duration = Duration::from_secs(3);
+
+pub(crate) const UNCONFIRMED: &str = "no voter has confirmed that it has that key";
 
 /// State that the event loop reports to this task.
 #[derive(Clone)]
@@ -45,6 +50,8 @@ pub struct RenewalState {
     pub directory: PathBuf,
     /// Whether this node is a voter and lacks the key of the signing authority.
     pub wants_authority_key: bool,
+    /// The committed configuration and its index, while this node has that key but no vote.
+    pub demotion: Option<(Index, Arc<Config>)>,
     /// Number of renewals that an administrator has requested, or that became necessary because a host is missing in
     /// the certificate.
     pub renewals_requested: u64,
@@ -58,6 +65,8 @@ pub struct RenewalState {
 pub enum RenewalResult {
     Renewed(Box<Identity>),
     AuthorityKey(Vec<u8>),
+    /// The answers that allow the node to delete that key, under the configuration with this index.
+    KeyIsSurplus(Index, Vec<Report>),
     /// The task tries again a little later.
     Failed {
         what: &'static str,
@@ -70,6 +79,7 @@ pub enum RenewalResult {
 enum Due {
     AuthorityKey,
     Certificate,
+    Confirmation,
 }
 
 /// Runs until the event loop has ended.
@@ -138,7 +148,11 @@ fn due(renewal_state: &RenewalState, renewals_done: u64, now: jiff::Timestamp) -
         .signing_authority()
         .is_some_and(|hash| !renewal_state.identity.facts().is_issued_by(&hash));
     let wants_certificate = is_old || is_of_other_authority || renewal_state.renewals_requested > renewals_done;
-    let all = [(wants_certificate, Due::Certificate), (renewal_state.wants_authority_key, Due::AuthorityKey)];
+    let all = [
+        (wants_certificate, Due::Certificate),
+        (renewal_state.wants_authority_key, Due::AuthorityKey),
+        (renewal_state.demotion.is_some(), Due::Confirmation),
+    ];
     all.into_iter().filter_map(|(is_due, what)| is_due.then_some(what)).collect()
 }
 
@@ -148,6 +162,14 @@ async fn carry_out(renewal_state: &RenewalState, due: Due, key: &mut Option<Sign
             Ok(AdministrationAnswer::AuthorityKey(key)) => RenewalResult::AuthorityKey(key),
             other => failed("cannot get the cluster's CA key", other),
         },
+        Due::Confirmation => {
+            let RenewalState { identity, directory, demotion, voters, .. } = renewal_state;
+            let (at, config) = demotion.as_ref().expect("the step is due only after a demotion");
+            match confirmations(identity, directory, config, voters).await {
+                Some(reports) => RenewalResult::KeyIsSurplus(*at, reports),
+                None => RenewalResult::Failed { what: "this node keeps the CA key", because: UNCONFIRMED.to_owned() },
+            }
+        }
         Due::Certificate => match renew(renewal_state, key).await {
             Ok(identity) => RenewalResult::Renewed(Box::new(identity)),
             Err(because) => RenewalResult::Failed { what: "cannot renew the certificate of this node", because },
@@ -203,7 +225,11 @@ async fn ask(renewal_state: &RenewalState, what: Administration) -> Result<Admin
     let mut last = "there is no other voter to ask".to_owned();
     let dialer = Dialer::new(renewal_state.identity.clone()).map_err(|error| error.to_string())?.quic_only();
     for (id, address) in &renewal_state.voters {
-        match ask_one(&dialer, renewal_state, *id, address, what.clone()).await {
+        let answer = match dialer.dial(address, *id, renewal_state.identity.cluster(), ANSWER_TIME_MAX).await {
+            Ok(mut connection) => ask_one(&mut connection, 1, what.clone()).await,
+            Err(error) => Err(error.to_string()),
+        };
+        match answer {
             Ok(answer) => return Ok(answer),
             Err(because) => last = format!("{address}: {because}"),
         }
@@ -211,17 +237,14 @@ async fn ask(renewal_state: &RenewalState, what: Administration) -> Result<Admin
     Err(last)
 }
 
-async fn ask_one(
-    dialer: &Dialer,
-    renewal_state: &RenewalState,
-    id: NodeId,
-    address: &str,
+/// Sends a request on a connection that has no other open one.
+pub(crate) async fn ask_one(
+    connection: &mut ClientConnection,
+    id: u64,
     what: Administration,
 ) -> Result<AdministrationAnswer, String> {
     let deadline = Instant::now() + ANSWER_TIME_MAX;
-    let cluster = renewal_state.identity.cluster();
-    let mut connection = dialer.dial(address, id, cluster, ANSWER_TIME_MAX).await.map_err(|error| error.to_string())?;
-    connection.send([Request { id: 1, ask: RequestBody::Administer(what) }]).map_err(|error| error.to_string())?;
+    connection.send([Request { id, ask: RequestBody::Administer(what) }]).map_err(|error| error.to_string())?;
     let responses = timeout_at(deadline, connection.responses()).await.map_err(|_| "no answer in time".to_owned())?;
     let first = responses.map_err(|error| error.to_string())?.into_iter().next();
     match first.map(|response| response.answer) {
@@ -246,6 +269,7 @@ mod tests {
             identity,
             directory: PathBuf::new(),
             wants_authority_key: false,
+            demotion: None,
             renewals_requested: 0,
             voters,
             hosts,

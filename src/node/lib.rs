@@ -63,6 +63,7 @@ mod services;
 mod shutdown;
 mod start;
 mod state_queries;
+pub mod surplus_keys;
 #[cfg(test)]
 mod testing;
 mod trimming;

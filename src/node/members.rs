@@ -25,6 +25,7 @@ use crate::cert_renewal::{RenewalResult, RenewalState, run_renewal};
 use crate::clock::wall_ms;
 use crate::contacts::Distrusted;
 use crate::event_loop::EventLoop;
+use crate::surplus_keys::{self, Evidence, Report};
 
 /// Maximum number of results of the renewal task that wait for the event loop.
 const RENEWAL_RESULTS_MAX: usize = 4;
@@ -105,6 +106,7 @@ impl MembershipSync {
             identity: access.identity().clone(),
             directory: access.directory().to_path_buf(),
             wants_authority_key: false,
+            demotion: None,
             renewals_requested: u64::from(lacks_host || has_removed_host),
             voters: Vec::new(),
             hosts,
@@ -179,18 +181,29 @@ impl MembershipSync {
             .filter(|member| config.is_voter(member.id) && (member.id != core.id() || can_answer))
             .map(|member| (member.id, member.address.clone()))
             .collect();
-        let identity = self.access.identity();
+        let (identity, demotion) = (self.access.identity(), self.demotion(replica));
         self.renewal_state.send_if_modified(|renewal_state| {
             let is_same = renewal_state.wants_authority_key == wants_authority_key
+                && renewal_state.demotion == demotion
                 && renewal_state.voters == voters
                 && renewal_state.identity.facts() == identity.facts()
                 && renewal_state.identity.authorities() == identity.authorities();
             renewal_state.identity = identity.clone();
             renewal_state.wants_authority_key = wants_authority_key;
+            renewal_state.demotion = demotion;
             renewal_state.renewals_requested += u64::from(must_renew);
             renewal_state.voters.clone_from(&voters);
             !is_same || must_renew
         });
+    }
+
+    /// The configuration in force and its index, if it is committed, and leaves this member a key that it does not need.
+    fn demotion(&self, replica: &Replica) -> Option<(Index, Arc<Config>)> {
+        let core = replica.core();
+        let (at, config) = (core.config_index(), core.config());
+        let is_demoted = config.is_member(core.id()) && surplus_keys::is_without_vote(config, core.id());
+        let has_key = || !self.access.is_key_external() && surplus_keys::has_authority(self.access.directory());
+        (is_demoted && core.commit() >= at && has_key()).then(|| (at, Arc::clone(config)))
     }
 
     /// Whether another node may have the authority's key. A single voter has that key itself, unless the admin keeps
@@ -306,6 +319,7 @@ impl EventLoop {
                 }
                 return self.membership.report_to_renewal(&self.replica, false);
             }
+            RenewalResult::KeyIsSurplus(at, reports) => return self.delete_surplus_key(at, reports),
             RenewalResult::Failed { what, because } => {
                 self.log.line(Level::Warn, &format!("{what}: {because}"));
                 Err(because)
@@ -318,6 +332,19 @@ impl EventLoop {
                 Err(because) => Answer::Refused(Refused::Unavailable { because: because.clone() }),
             };
             self.answer(client, Response { id, answer });
+        }
+        self.membership.report_to_renewal(&self.replica, false);
+    }
+
+    /// Deletes the CA key of a demoted voter, unless the configuration has changed since it asked.
+    fn delete_surplus_key(&mut self, asked_at: Index, reports: Vec<Report>) {
+        if let Some((_, config)) = self.membership.demotion(&self.replica).filter(|(at, _)| *at == asked_at) {
+            let (own, committed) = (self.replica.core().id(), Some(Config::clone(&config)));
+            let evidence = Evidence { own, was_removed: false, committed, reports };
+            match self.membership.access.delete_surplus_key(&config, &evidence) {
+                Ok(()) => self.log.line(Level::Info, "deleted the CA key, which only voters need"),
+                Err(error) => self.log.line(Level::Error, &format!("cannot delete the CA key: {error}")),
+            }
         }
         self.membership.report_to_renewal(&self.replica, false);
     }

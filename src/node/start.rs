@@ -55,6 +55,7 @@ use crate::report::{Counts, Readiness, TCP_UNUSABLE};
 use crate::rust_program::LinkedProgram;
 use crate::services::{EtcdPort, ServeEtcd, Services};
 use crate::shutdown::Shutdown;
+use crate::surplus_keys::FormerMember;
 use crate::witness::WitnessLink;
 use crate::worker::Worker;
 
@@ -487,6 +488,9 @@ async fn close(mut event_loop: EventLoop, ended: Ended, dir: &Path) -> Result<Fi
     let (machine, log) = (event_loop.replica.machine(), Arc::clone(&event_loop.log));
     let core = event_loop.replica.core();
     let config = (core.config_index(), Arc::clone(core.config()));
+    // A pod may hear of its removal from its peers. It then writes the note, and stops the node.
+    let removal = (matches!(ended, Ended::Removed) || layout::is_removed(dir))
+        .then(|| (Arc::clone(core.config()), core.commit() >= core.config_index()));
     let state = super::backup::FinalState {
         last: machine.applied(),
         digest: machine.map().sum(),
@@ -496,14 +500,7 @@ async fn close(mut event_loop: EventLoop, ended: Ended, dir: &Path) -> Result<Fi
     let is_complete = matches!(ended, Ended::Stopped) && !event_loop.replica.has_dropped_state();
     let backup = event_loop.facts.backup.take().filter(|backup| backup.was_leader && is_complete);
     let (services, transport, journal, worker, program) = event_loop.into_parts();
-    let reason = match &ended {
-        Ended::Stopped => "stopped".to_owned(),
-        Ended::Interrupted => "stopped immediately, on a second signal".to_owned(),
-        Ended::Removed => "removed from the cluster".to_owned(),
-        Ended::Outdated(_) => "another copy of its directory has replaced this one".to_owned(),
-        Ended::Superseded(because) => because.clone(),
-        Ended::Fault(fault) => format!("stopped itself: {fault}"),
-    };
+    let reason = reason_for_peers(&ended);
     if matches!(ended, Ended::Removed) {
         // This file is written while the data is still locked, so that a command that waits for the node's end finds
         // it. If writing fails, the node learns of its removal again after the next start.
@@ -527,6 +524,9 @@ async fn close(mut event_loop: EventLoop, ended: Ended, dir: &Path) -> Result<Fi
     if let Some(backup) = backup {
         backup.finish(state, &log).await;
     }
+    if let Some((config, is_committed)) = removal {
+        give_up_keys(FormerMember { dir, config: Some(&config), is_committed, was_removed: true }, &log).await;
+    }
     worker.close();
     if let Some(program) = program {
         program.close();
@@ -541,6 +541,25 @@ async fn close(mut event_loop: EventLoop, ended: Ended, dir: &Path) -> Result<Fi
         Ended::Stopped => closed.map(|()| Finished::Stopped).map_err(NodeError::Close),
         Ended::Interrupted => closed.map(|()| Finished::Interrupted).map_err(NodeError::Close),
         Ended::Removed => closed.map(|()| Finished::Removed).map_err(NodeError::Close),
+    }
+}
+
+fn reason_for_peers(ended: &Ended) -> String {
+    match ended {
+        Ended::Stopped => "stopped".to_owned(),
+        Ended::Interrupted => "stopped immediately, on a second signal".to_owned(),
+        Ended::Removed => "removed from the cluster".to_owned(),
+        Ended::Outdated(_) => "another copy of its directory has replaced this one".to_owned(),
+        Ended::Superseded(because) => because.clone(),
+        Ended::Fault(fault) => format!("stopped itself: {fault}"),
+    }
+}
+
+async fn give_up_keys(node: FormerMember<'_>, log: &Log) {
+    match super::surplus_keys::give_up(node).await {
+        Ok(false) => {}
+        Ok(true) => log.line(Level::Warn, &format!("this node keeps the CA key: {}", super::cert_renewal::UNCONFIRMED)),
+        Err(error) => log.line(Level::Error, &format!("cannot delete the keys of this node: {error}")),
     }
 }
 

@@ -62,6 +62,9 @@ fn get_data(pod: &Pod, idle: &IdlePresence, may_create: bool, source: &dyn DataS
     let group = &pod.group;
     let aside = former(&group.directory);
     if layout::is_removed(&group.directory) {
+        if let Err(error) = raftctl_recovery::give_up_keys(&group.directory, false) {
+            pod.report(Event::DutyFailed(&unusable(&layout::identity_dir(&group.directory), &error)));
+        }
         set_aside(&group.directory).map_err(|error| unusable(&group.directory, &error))?;
     }
     let without_data = || if aside.exists() { Presence::Former } else { Presence::Empty { nonce: rand::random() } };

@@ -143,7 +143,14 @@ impl LocalBackend<'_> {
         // A member on another machine has no directory here.
         let mut nodes = local::nodes_with_removed(self.cluster)?;
         nodes.retain(|node| routes.iter().any(|route| route.node == node.name));
-        nodes.iter().try_for_each(|node| Ok(stop::retire(node, purge, &self.on_progress())?))
+        nodes.iter().try_for_each(|node| {
+            Ok(stop::retire(
+                node,
+                purge,
+                |dir| raftctl_hosts::former_member::give_up_keys(dir, true),
+                &self.on_progress(),
+            )?)
+        })
     }
 
     /// Records the options that override the cluster file.

@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
-use raftctl_cluster::atomic_file::{self, TemporaryDirectory};
+use raftctl_cluster::atomic_file;
 use raftctl_cluster::failures::OTHER_HOME;
 pub use raftctl_cluster::file_failures::check_output_file;
 use raftctl_cluster::file_failures::{refuse_tilde, unwritable};
@@ -118,16 +118,6 @@ pub fn unnamed_temporary_file() -> io::Result<fs::File> {
     let path = std::env::temp_dir().join(format!("raftctl-{:016x}", rand::random::<u64>()));
     let file = fs::File::options().read(true).write(true).create_new(true).mode(0o600).open(&path)?;
     fs::remove_file(&path).map(|()| file)
-}
-
-/// A private directory among the system's temporary files.
-///
-/// # Errors
-/// The directory cannot be created.
-pub fn private_temporary_dir(name: &str) -> Result<TemporaryDirectory, Failure> {
-    let path = std::env::temp_dir().join(format!("{name}-{:016x}", rand::random::<u64>()));
-    TemporaryDirectory::private(&path)
-        .map_err(|error| unwritable(&path, &error).fix("set TMPDIR to a directory that you can write"))
 }
 
 #[cfg(test)]

@@ -10,7 +10,6 @@ use raftctl_transport::identity::Identity;
 use crate::Context;
 use crate::base::arguments::cluster_name;
 use crate::base::facts;
-use crate::base::files::private_temporary_dir;
 use crate::connection::remote;
 use crate::targets::identity_secret;
 use crate::targets::saved_contexts::{self, SavedContext};
@@ -164,7 +163,7 @@ fn add(context: &Context, name: &str, force: bool) -> Result<(), Failure> {
 }
 
 fn identity_from_stdin() -> Result<TemporaryDirectory, Failure> {
-    let directory = private_temporary_dir("raftctl-identity")?;
+    let directory = raftctl_hosts::scratch_directory()?;
     identity_secret::unpack(std::io::stdin().lock(), directory.path())?;
     Ok(directory)
 }

@@ -8,7 +8,7 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_node::rust_program::{LinkedProgram, Program};
 
 use crate::base::arguments::{ColorWhen, Environment, GlobalArguments, OutputFormat};
-use crate::connection::outage;
+use crate::connection::{outage, remote};
 use crate::entry::command_list::{
     Cli, Command, dispatch, logs_read_by, may_need_much_memory, parser_of, prints_csv, reports_history,
 };
@@ -16,6 +16,7 @@ use crate::entry::names::Line;
 use crate::entry::{completions, habits, help, surroundings, usage};
 use crate::hosts::forward;
 use crate::processes::memory_guard;
+use crate::processes::signals::Signals;
 use crate::terminal::context::Context;
 use crate::text::builds::Build;
 use crate::text::typed_line::TypedLine;
@@ -33,10 +34,20 @@ pub fn main_with<P: Program>(begin: impl Fn() -> P + Send + Sync + 'static) -> E
 }
 
 fn start(program: Option<LinkedProgram>) -> ExitCode {
+    if let Some(path) = raftctl_cluster::cleanup::requested() {
+        return clean_up(&path);
+    }
     completions::answer_shell();
     raftctl_recovery::share_terminal_with_logins(|login| crate::terminal::bars::without_bars(login));
     let typed: Vec<OsString> = std::env::args_os().collect();
     ExitCode::from(run(&typed, program).code())
+}
+
+/// The process that removes a temporary file after its command. It must outlive a signal that ends both.
+fn clean_up(path: &std::path::Path) -> ExitCode {
+    // The handlers stay installed. If there are none, the cleanup still follows any other end of the command.
+    let _ = remote::block_on(async { Signals::listen().map(drop) });
+    raftctl_cluster::cleanup::serve(path).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
 }
 
 fn run(typed: &[OsString], program: Option<LinkedProgram>) -> Exit {

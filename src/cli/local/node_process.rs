@@ -81,6 +81,12 @@ pub fn options(context: &Context, dir: PathBuf, supervision: Supervision, speaks
 
 /// The second half of `run`.
 pub fn run_with(context: &Context, options: &NodeOptions) -> Result<Exit, NodeError> {
+    // The node may have got no answer at its removal, or have run an older version then.
+    if layout::is_removed(&options.dir)
+        && let Err(error) = raftctl_hosts::former_member::give_up_keys(&options.dir, false)
+    {
+        context.printer.warning(format_args!("cannot delete the keys of this removed node: {error}"));
+    }
     match raftctl_node::run_with_etcd(options, raftctl_etcd::serve)? {
         Finished::Stopped => Ok(Exit::Done),
         Finished::Interrupted => Ok(Exit::Interrupted),

@@ -37,7 +37,7 @@ const LINE_BYTES_MAX: u64 = 16 << 20;
 pub const OPEN_MAX: usize = 64;
 
 /// Part of the paths of all directories for copies. An answer that contains this text depends on the directory.
-pub const COPIES_DIRECTORY: &str = "raftctl-program";
+pub const COPIES_DIRECTORY: &str = "program-copies";
 
 /// Why a copy gives no more answers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -97,7 +97,7 @@ pub fn command_of(context: &Context, source: &Source, named: Option<&str>) -> Re
 /// # Errors
 /// The directory cannot be created.
 pub fn place_for_copies() -> Result<TemporaryDirectory, Failure> {
-    TemporaryDirectory::beside(&std::env::temp_dir().join(COPIES_DIRECTORY)).map_err(|error| unwritten(&error))
+    TemporaryDirectory::scratch(COPIES_DIRECTORY).map_err(|error| unwritten(&error))
 }
 
 fn unwritten(error: &std::io::Error) -> Failure {

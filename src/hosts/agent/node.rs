@@ -86,7 +86,7 @@ pub(super) fn prepare(store: &mut Store, wire: &Wire, new: NewNode) -> Result<Ho
 }
 
 fn backup_file() -> Temporary {
-    Temporary::beside(&Path::new(DATA_HOME).join(".backup"))
+    Temporary::for_data(&Path::new(DATA_HOME).join(".backup"))
 }
 
 /// Saves the backup in a file of the service user, and returns that user.
@@ -236,15 +236,22 @@ pub(super) fn disable(store: &Store, record: &HostRecord) -> Result<(), Failure>
     let data_dir = record.data_dir.clone();
     service::uninstall(record, false)?;
     look::unlink(&record.cluster, &data_dir)?;
-    if trust::node_file(&data_dir).is_ok_and(|file| file.cluster == record.cluster) {
-        User::owning(&data_dir)?.work(store.agent(), &Job::Retire { data_dir })?;
+    work_on_own_node(store, record, &Job::Retire { data_dir })
+}
+
+/// Does nothing unless the directory of the record has a node of its cluster.
+fn work_on_own_node(store: &Store, record: &HostRecord, job: &Job) -> Result<(), Failure> {
+    if trust::node_file(&record.data_dir).is_ok_and(|file| file.cluster == record.cluster) {
+        User::owning(&record.data_dir)?.work(store.agent(), job)?;
     }
     Ok(())
 }
 
 pub(super) fn remove(store: &Store, mut record: HostRecord, purge: bool) -> Result<(), Failure> {
     if !purge {
-        return disable(store, &record).and_then(|()| records::remove(&record));
+        disable(store, &record)?;
+        work_on_own_node(store, &record, &Job::GiveUpKeys { data_dir: record.data_dir.clone() })?;
+        return records::remove(&record);
     }
     let directory = record.data_dir.clone();
     let is_inside = |other: &HostRecord| other.cluster != record.cluster && other.data_dir.starts_with(&directory);

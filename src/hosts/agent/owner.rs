@@ -32,6 +32,7 @@ use serde::{Deserialize, Serialize};
 use super::trust;
 use super::wire::{failed, failed_at, output_of};
 use crate::backup::archive_failure;
+use crate::former_member::give_up_keys;
 use crate::old_witness;
 use crate::protocol::Refusal;
 use crate::protocol::{Examined, Signed, StoreTrial};
@@ -118,6 +119,10 @@ pub(super) enum Job {
     },
     /// Keeps the node from ever starting again.
     Retire {
+        data_dir: PathBuf,
+    },
+    /// Deletes the secrets that a removed node does not need.
+    GiveUpKeys {
         data_dir: PathBuf,
     },
     /// Lets this user's commands find the node, and use its certificate.
@@ -347,6 +352,10 @@ pub fn serve() -> Result<(), Failure> {
         }
         Job::Publish { data_dir } => publish_staged(&data_dir, NODE_FILE).map_err(failed_at("write", &data_dir)),
         Job::Retire { data_dir } => layout::note_removed(&data_dir).map_err(failed("cannot note the removal")),
+        // A damaged node is set aside while it is still a member.
+        Job::GiveUpKeys { data_dir } => {
+            give_up_keys(&data_dir, false).map_err(failed_at("delete the keys in", &data_dir))
+        }
         Job::Record { data_dir } => {
             let node = NodeFile::read(&data_dir).map_err(failed_at("read", &data_dir))?;
             let recorded = joined::record(&home, &node.cluster, node.cluster_id, &node.name, &data_dir);

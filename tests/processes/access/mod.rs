@@ -3,6 +3,7 @@
 mod admission;
 mod declared;
 mod expiry;
+mod keys;
 mod renewal;
 pub mod sharing;
 pub mod theft;

@@ -38,7 +38,7 @@ use self::download::log_end;
 use crate::Context;
 use crate::base::arguments::node_name;
 use crate::base::facts;
-use crate::base::files::{check_output_file, private_temporary_dir};
+use crate::base::files::check_output_file;
 use crate::connection::logged_events::note_rotated;
 use crate::connection::status_report as status;
 use crate::targets::saved_contexts::SavedContext;
@@ -137,8 +137,8 @@ impl Args {
 
     fn scratch_dir(&self) -> Result<TemporaryDirectory, Failure> {
         match self.is_printed() {
-            true => private_temporary_dir("raftctl-bundle"),
-            false => TemporaryDirectory::beside(&self.file).map_err(|error| unwritable(&self.file, &error)),
+            true => raftctl_hosts::scratch_directory(),
+            false => TemporaryDirectory::for_data(&self.file).map_err(|error| unwritable(&self.file, &error)),
         }
     }
 }
@@ -278,7 +278,7 @@ fn write_bundle(
                 .fix("check the program that reads it, then create the bundle again")
         })?
     } else {
-        let temporary = Temporary::beside(&arguments.file);
+        let temporary = Temporary::for_data(&arguments.file);
         let unreadable = write(context, &parts, temporary.path()).map_err(unwritten)?;
         publish(temporary.path(), &arguments.file).map_err(unwritten)?;
         unreadable

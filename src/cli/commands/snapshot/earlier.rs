@@ -48,7 +48,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
     }
     let label = BackupLabel::new(found.cluster_name.clone(), wall_ms(), found.complete_until_ms);
     let backup = found.into_backup();
-    let temporary = Temporary::beside(place);
+    let temporary = Temporary::for_data(place);
     let write = || write_backup(temporary.path(), backup.cluster_id, &backup.loaded);
     with_spinner(context, "writing the backup", write).map_err(|error| unwritable(place, &error))?;
     let unverified = backup.is_unverified || has_unverified_source(arguments)?;

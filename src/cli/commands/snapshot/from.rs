@@ -67,7 +67,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs) -> Result<Exit, Failu
     let mut settings = Settings::default();
     (settings.history_changes, settings.history_bytes) = (u64::MAX, u64::MAX);
     let rescued = read(context, &members_at(&arguments.from)?, target, &settings)?;
-    let temporary = Temporary::beside(place);
+    let temporary = Temporary::for_data(place);
     let written = with_spinner(context, "writing the backup", || write(&rescued.state, temporary.path()));
     let file_bytes = written.map_err(|error| unwritable(place, &error))?;
     let publish = if arguments.force { publish } else { publish_new };

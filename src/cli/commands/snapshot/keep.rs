@@ -68,7 +68,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, count: usize) -> Resu
     let present = series.files(|name| series.is_name(name)).unwrap_or_default();
     // All writes that were acknowledged before this time are in the backup.
     let began = jiff::Timestamp::now();
-    let temporary = Temporary::beside(&directory.join(series.name_at(began)));
+    let temporary = Temporary::for_data(&directory.join(series.name_at(began)));
     let (id, node, _) = unless_interrupted(&interrupt, fetch(context, arguments.node.as_deref(), temporary.path()))?;
     try_restore(context, temporary.path(), cluster, id)?;
     let unverified = is_unverified(temporary.path())?;

@@ -202,7 +202,7 @@ fn read_backup(
 
 /// Copies stdin to a file, because a backup is read more than once.
 fn piped_file() -> Result<Temporary, Failure> {
-    let file = Temporary::beside(&std::env::temp_dir().join("backup.snap"));
+    let file = Temporary::for_data(&std::env::temp_dir().join("backup.snap"));
     let copied =
         private_file::create(file.path()).and_then(|mut to| std::io::copy(&mut std::io::stdin().lock(), &mut to));
     match copied.map_err(|error| unwritable(file.path(), &error))? {

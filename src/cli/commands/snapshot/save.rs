@@ -189,7 +189,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs) -> Result<Exit, Failu
     let (to_stdout, place) = arguments.output();
 
     check_output_file(&place, to_stdout || arguments.force)?;
-    let temporary = Temporary::beside(&place);
+    let temporary = Temporary::for_data(&place);
     let saving = fetch(context, arguments.node.as_deref(), temporary.path());
     let (id, node, cluster) = match to_stdout {
         true => remote::block_on_request("the backup", saving).map_err(|failure| match failure.code {

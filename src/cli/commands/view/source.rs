@@ -128,7 +128,7 @@ fn from_logs(path: &Path, name: &str) -> Result<(Story, Option<EntrySource>), Fa
 /// The story of a support bundle from stdin, which begins with `start`. Reading a bundle needs random access, so all of
 /// it is first written to a file.
 fn from_piped_bundle(start: &[u8], rest: &mut impl Read) -> Result<Story, Failure> {
-    let file = Temporary::beside(&std::env::temp_dir().join("raftctl-bundle"));
+    let file = Temporary::for_data(&std::env::temp_dir().join("raftctl-bundle"));
     private_file::create(file.path())
         .and_then(|mut file| io::copy(&mut start.chain(rest), &mut file))
         .map_err(|error| Failure::new(Code::Unwritable, "cannot write a temporary file").because(&error))?;

@@ -3,12 +3,15 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use indicatif::{ProgressBar, ProgressStyle};
 use raftctl_cluster::local::LocalNode;
 use raftctl_cluster::process;
 use raftctl_cluster::progress::Progress;
 use raftctl_cluster::quoting::quoted_path;
+use raftctl_storage::layout::identity_dir;
+use raftctl_transport::identity::Authority;
 
 use crate::Context;
 use crate::base::threads;
@@ -31,6 +34,17 @@ struct Spinners {
 impl<'a> ProgressPrinter<'a> {
     pub fn new(context: &'a Context) -> ProgressPrinter<'a> {
         ProgressPrinter { context, starting: RefCell::new(None) }
+    }
+
+    fn print_retired(&self, node: &str, directory: &Path) {
+        let (printer, place) = (&self.context.printer, quoted_path(directory));
+        match Authority::has_key_in(&identity_dir(directory)) {
+            true => printer.warning(format_args!(
+                "{node}: stopped, and keeps the CA key, because no voter has confirmed that it has that key; to ask \
+                 again: raftctl node --data-dir {place}"
+            )),
+            false => printer.note(format_args!("{node}: stopped; its data is no longer needed: rm -r {place}")),
+        }
     }
 
     pub fn print(&self, progress: Progress<'_>) {
@@ -76,10 +90,7 @@ impl<'a> ProgressPrinter<'a> {
             Progress::Retired { node, data: None } => {
                 printer.note(format_args!("{node}: stopped, and its data was deleted"));
             }
-            Progress::Retired { node, data: Some(place) } => {
-                let place = quoted_path(place);
-                printer.note(format_args!("{node}: stopped; its data is no longer needed: rm -r {place}"));
-            }
+            Progress::Retired { node, data: Some(place) } => self.print_retired(node, place),
             Progress::Renamed { node, to } => printer
                 .note(format_args!("{node}: the data of an earlier node with this name was moved to {}", to.display())),
             Progress::WaitingForRestart { cluster, holder } => {

@@ -67,6 +67,7 @@ pub fn the_directory_of_a_removed_member_is_set_aside_for_its_successor(machines
     machines.ok("member remove n2 --yes --cluster prod");
     machines.fails("cluster start n2 --cluster prod", &["n2 (h2) is no longer a member"]);
     wait_until("n2 knows of its removal", || machines.file(2, "/var/lib/n/removed").exists());
+    wait_until("n2 has no CA key", || !machines.file(2, "/var/lib/n/identity/ca-key.pem").exists());
     machines.ok("cluster up prod.yaml --yes");
     // A purge names the renamed directory, although the host has no record any more.
     fs::remove_file(machines.file(2, RECORD)).unwrap();
