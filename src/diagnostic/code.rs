@@ -102,6 +102,7 @@ codes! {
     ClientExpired = "E0309", Failed;
     ThiefMayRenew = "E0310", Condition;
     TcpUnusable = "E0311", Failed;
+    UnknownClientName = "E0312", Condition;
     IdentityTooNew = "E0330", Failed;
 
     // data on disk
@@ -122,6 +123,7 @@ codes! {
     NotInBundle = "E0415", Usage;
     Redacted = "E0416", Usage;
     BackupsKept = "E0417", Failed;
+    RescueLacksWrites = "E0418", Corrupt;
     AmbiguousRevision = "E0440", Usage;
     AmbiguousTime = "E0441", Usage;
     ForkedHistory = "E0442", Usage;

@@ -30,7 +30,7 @@ wait_for_archive
 cp -a "$RAFTCTL_HOME/demo" "$RAFTCTL_HOME/.image"
 "$raftctl" cluster up -d -q "$file" --fresh --restore "$store" --yes
 "$raftctl" submit put colour blue
-"$raftctl" cert revoke web
+"$raftctl" cert revoke web || [ $? = 5 ]
 wait_for_archive
 "$raftctl" cluster down
 rm -r "$RAFTCTL_HOME/demo"

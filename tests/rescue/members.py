@@ -159,10 +159,12 @@ def raftctl(folder, *words):
 def rescue(folder, *words):
     """The report and the content of a rescue, or the error and None."""
     done = raftctl(folder, "snapshot", "save", "rescued.db", "--force", "-o", "json", "--from", *words)
-    if done.returncode:
-        assert done.stderr.startswith("{"), done.stderr
+    if not done.stdout:
+        assert done.returncode and done.stderr.startswith("{"), done.stderr
         return json.loads(done.stderr), None
-    return json.loads(done.stdout), Content(f"{folder}/rescued.db")
+    report = json.loads(done.stdout)
+    assert done.returncode == (7 if report["verdict"] == "lacks-writes" else 0), done
+    return report, Content(f"{folder}/rescued.db")
 
 
 def fields(message):

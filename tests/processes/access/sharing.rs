@@ -98,7 +98,7 @@ fn a_limited_identity_reaches_only_its_keys_over_the_native_protocol() {
     assert_prints(&mut shell, &piped, r#""ok":true"#);
     assert_prints(&mut shell, "shop get shop/open --at 1s", "it needs the log");
     assert_prints(&mut shell, "shop events", "shop is limited");
-    shell.ok("raftctl token create --name newcomer && raftctl cert revoke billing");
+    shell.ok("raftctl token create --name newcomer && (raftctl cert revoke billing; test $? = 5)");
     let listed = shell.ok("shop member list && shop cert show -o json");
     assert!(listed.contains("n1") && !listed.contains("newcomer") && !listed.contains("billing"), "{listed}");
     assert_prints(&mut shell, "shop leases show 7", "E0519");

@@ -62,8 +62,13 @@ fn a_role_bounds_what_a_client_may_do_and_its_revocation_ends_it_at_once() {
     home.ok(&["submit", "put", "k", "3", "--identity", &issue(&home, "client", "app")]);
     let shown = home.json(&["cert", "show"]);
     assert_eq!(shown["revoked"][0]["name"], json!("app"));
-    let node = home.ok(&["cert", "revoke", "n2"]);
-    assert!(node.stderr.contains("to lock out the node: raftctl member remove n2"), "{node:?}");
+    let node = home.run(&["cert", "revoke", "n2"]);
+    assert!(node.exit == 5 && node.stderr.contains("to lock out the node: raftctl member remove n2"), "{node:?}");
+    // The members know the clients that another machine has issued.
+    std::fs::remove_dir_all(home.0.path().join(".issued")).expect("this machine has noted names");
+    let misspelled = home.run(&["cert", "revoke", "eyse"]);
+    assert!(misspelled.exit == 5 && misspelled.stderr.contains("raftctl cert revoke eyes"), "{misspelled:?}");
+    assert!(home.json(&["cert", "show"])["revoked"].to_string().contains("eyse"));
 
     // On another machine, the command cannot read the certificate of a silent node from disk.
     home.ok(&["cluster", "pause", "n3"]);

@@ -1,7 +1,7 @@
-//! Names for which certificates were issued from this machine, so that `cert revoke` notices a misspelled one.
+//! Names for which certificates were issued or revoked from this machine, so that `cert revoke` notices a misspelled one.
 //!
-//! They are in `.issued/CLUSTER_ID` below the state directory, one per line. The cluster itself does not know them: a
-//! certificate is valid because of its signature.
+//! They are in `.issued/CLUSTER_ID` below the state directory, one per line. The lists of the nodes may lack
+//! them: a certificate is valid because of its signature.
 
 use std::path::PathBuf;
 use std::{fs, io};
@@ -11,13 +11,12 @@ use raftctl_cluster::file_failures::unwritable;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::ClusterId;
 use raftctl_storage::disk::{Disk as _, RealDisk};
-use raftctl_transport::identity::{Identity, LOCAL_ADMIN};
+use raftctl_transport::identity::Identity;
 
 use crate::base::arguments::Environment;
 use crate::base::files::{unreadable, write_file};
 use crate::entry::completions::typed_context;
 use crate::targets::selection;
-use crate::text::hints;
 
 /// Maximum number of names that are remembered for a cluster.
 const NAMES_MAX: usize = 10_000;
@@ -54,21 +53,6 @@ pub(super) fn remember(environment: &Environment, cluster: ClusterId, name: &str
     write_file(&path, format!("{}\n", names[first..].join("\n")).as_bytes())
 }
 
-/// A warning if no certificate was issued for this name from this machine, because the name may be misspelled. The
-/// certificate may also come from another machine or an older version.
-pub(super) fn unknown_name_warning(environment: &Environment, cluster: ClusterId, name: &str) -> Option<String> {
-    let names = names(environment, cluster).unwrap_or_default();
-    if name == LOCAL_ADMIN || names.iter().any(|known| known == name) {
-        return None;
-    }
-    let warning = format!("`cert issue` has made no certificate for {name} on this machine");
-    Some(match hints::did_you_mean(name, names.iter().map(String::as_str)) {
-        _ if names.is_empty() => warning,
-        Some(similar) => format!("{warning}; did you mean {similar}?"),
-        None => format!("{warning}; `raftctl cert show` lists the names"),
-    })
-}
-
 /// The names of clients with certificates of the selected cluster, for completion in a shell.
 pub(super) fn candidates() -> Vec<CompletionCandidate> {
     let context = typed_context();
@@ -87,24 +71,15 @@ fn path(environment: &Environment, cluster: ClusterId) -> Result<PathBuf, Failur
 mod tests {
     use super::*;
 
-    /// Reported for step-ca: https://github.com/smallstep/certificates/issues/718
     #[test]
-    fn an_unknown_client_name_causes_a_warning_with_a_similar_one() {
+    fn each_cluster_remembers_a_name_once() {
         let home = tempfile::tempdir().unwrap();
         let environment = Environment { home: Some(home.path().to_path_buf()), ..Environment::default() };
         let (shop, web) = (ClusterId(7), ClusterId(8));
-        assert!(unknown_name_warning(&environment, shop, "app1").is_some(), "nothing is known yet");
         for name in ["app1", "grafana", "app1"] {
             remember(&environment, shop, name).unwrap();
         }
         assert_eq!(names(&environment, shop).unwrap(), ["app1", "grafana"]);
-        assert_eq!(
-            [unknown_name_warning(&environment, shop, "app1"), unknown_name_warning(&environment, shop, "cli")],
-            [None, None]
-        );
-        assert!(
-            unknown_name_warning(&environment, shop, "app2").is_some_and(|text| text.ends_with("did you mean app1?"))
-        );
-        assert!(unknown_name_warning(&environment, web, "app1").is_some(), "another cluster has other clients");
+        assert!(names(&environment, web).unwrap().is_empty(), "another cluster has other clients");
     }
 }

@@ -7,12 +7,13 @@ use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::takeover::list_of_clients;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
+use raftctl_inspect::stopped_nodes::Doubt;
 use raftctl_node::wall_ms;
 use raftctl_recovery::earlier_state::{ProgramUse, handovers_in, in_archive, in_directories};
 use raftctl_storage::snapshot_file::label::{BackupLabel, mark_unverified};
 use raftctl_storage::snapshot_file::write_backup;
 
-use super::save::{SaveArgs, print_file, publish_at};
+use super::save::{SaveArgs, end_rescue, print_file, publish_at};
 use crate::Context;
 use crate::base::files::check_output_file;
 use crate::connection::backup::{add_label, is_unverified_file, refused};
@@ -41,6 +42,8 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
     let position = found.position();
     let from = found.from.clone();
     let warnings = print_doubts(context, &found);
+    let outcome =
+        end_rescue(&arguments.file, found.doubts.iter().any(|doubt| matches!(doubt, Doubt::LacksWrites { .. })));
     // An identity that cannot be read must not keep the data from being saved.
     let handovers = handovers_in(&arguments.from).unwrap_or_default().into_iter();
     if let Some(handover) = handovers.filter(|one| !one.known.is_empty()).max_by_key(|one| one.config_index) {
@@ -60,7 +63,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
     if to_stdout {
         print_file(temporary.path())?;
         context.printer.note(format_args!("snapshot of {} after {position}, from {from}", counted(keys, "key")));
-        return Ok(Exit::Done);
+        return outcome;
     }
     publish_at(temporary.path(), place, arguments.force)?;
     if !context.printer.is_table() {
@@ -78,7 +81,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
             unverified,
         };
         context.printer.document("raftctl.snapshot-save/v1", &saved)?;
-        return Ok(Exit::Done);
+        return outcome;
     }
     context.printer.line(format_args!(
         "{}: {} after {position}, {} bytes, from {from}",
@@ -87,7 +90,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
         meta.size_bytes
     ))?;
     context.printer.note(format_args!("inspect it: raftctl snapshot show {} --items", quoted_path(place)));
-    Ok(Exit::Done)
+    outcome
 }
 
 fn has_unverified_source(arguments: &SaveArgs) -> Result<bool, Failure> {

@@ -12,7 +12,7 @@ use raftctl_cluster::private_file;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
-use raftctl_inspect::rescue::Report;
+use raftctl_inspect::rescue::{Report, Verdict};
 use raftctl_kv::codec::Settings;
 use raftctl_kv::codec::etcd_backup::Export;
 use raftctl_kv::state_machine::StateMachine;
@@ -21,7 +21,7 @@ use raftctl_system::disk::sync;
 use ring::digest::{Context as Digest, SHA256};
 use serde::Serialize;
 
-use super::save::SaveArgs;
+use super::save::{SaveArgs, end_rescue};
 use crate::Context;
 use crate::base::files::check_output_file;
 use crate::connection::backup::rescued::{explain, members_at, read, verdict};
@@ -84,9 +84,10 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs) -> Result<Exit, Failu
         );
     }
     let path = place.display().to_string();
+    let outcome = end_rescue(place, rescued.report.verdict == Verdict::LacksWrites);
     if !context.printer.is_table() {
         context.printer.document("raftctl.rescue/v1", &Saved { path, file_bytes, report: rescued.report })?;
-        return Ok(Exit::Done);
+        return outcome;
     }
     let (keys, verdict) = (counted(rescued.report.keys, "key"), verdict(&rescued.report));
     let open = if rescued.report.is_auth_disabled { ", authentication disabled" } else { "" };
@@ -96,7 +97,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs) -> Result<Exit, Failu
         .printer
         .note(format_args!("continue with raftctl: raftctl cluster up -d --restore {file} --etcd 127.0.0.1:0"));
     context.printer.note(format_args!("or with etcd: etcdutl snapshot restore {file} --data-dir NEW-DIRECTORY"));
-    Ok(Exit::Done)
+    outcome
 }
 
 /// Writes a backup of etcd with its checksum; returns its length.

@@ -55,7 +55,8 @@ how far back they reach. `raftctl log bisect` finds the entry that changed a key
 
 --from reads the data directories of etcd members that no longer start, and changes nothing in them. The backup
 has all committed writes that are left on any of them. The report begins with a verdict: complete, may lack writes, or
-lacks writes. With --at or --before, specify a point in time as etcd:REVISION or index:ENTRY. Damaged files may allow
+lacks writes. With the last one, the file is written, and the exit code is 7.
+With --at or --before, specify a point in time as etcd:REVISION or index:ENTRY. Damaged files may allow
 only one of these forms.
 
 With -o json, `reasons` says why a rescue of etcd is not complete. Unless another remedy is given, add another member:
@@ -239,6 +240,17 @@ pub(super) fn unless_interrupted<'a, T: 'a>(
     })?;
     // The interrupt may have come while the work was busy with the disk.
     if interrupt.is_over() { Err(interrupted()) } else { Ok(done) }
+}
+
+/// The result of a rescue whose file is written. `lacks_writes`: writes are known to be missing in it.
+pub(super) fn end_rescue(place: &Path, lacks_writes: bool) -> Result<Exit, Failure> {
+    if !lacks_writes {
+        return Ok(Exit::Done);
+    }
+    let name = if place == Path::new("-") { "the backup".to_owned() } else { place.display().to_string() };
+    Err(Failure::new(Code::RescueLacksWrites, format!("{name} is saved, but lacks writes"))
+        .cause("the sources do not have all committed writes")
+        .fix("add other members or a backup to --from; if there are none, this file has all that is left"))
 }
 
 pub(super) fn interrupted() -> Failure {

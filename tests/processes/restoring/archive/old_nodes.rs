@@ -63,7 +63,7 @@ fn a_follower_that_lags_waits_only_for_its_leader() {
 
 #[test]
 fn a_replaced_cluster_reports_that_until_it_is_kept() {
-    let site = rolled_back(1, &format!("{RESTORE} && raftctl cert revoke thief"));
+    let site = rolled_back(1, &format!("{RESTORE} && (raftctl cert revoke thief || test $? = 5)"));
     site.ok(UP);
     site.wait_for_problem("E0758");
     site.ok("raftctl status --wait healthy && raftctl metrics | grep E0758");
