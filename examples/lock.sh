@@ -12,7 +12,7 @@ take() {
 
 # work NAME TOKEN: one piece of work, done only if nobody has taken the lock since. The condition is the fence.
 work() {
-    raftctl submit txn -f - -o json <<TXN | grep -q '"branch": *"then"'
+    raftctl submit txn -f - > /dev/null 2>&1 <<TXN
 {"if": [{"key": "example/lock", "revision": $2}], "then": [{"op": "put", "key": "example/work", "value": "by $1"}]}
 TXN
 }

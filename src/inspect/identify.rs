@@ -514,6 +514,7 @@ fn text_file(disk: &Arc<dyn Disk>, path: &Path, name: &str) -> io::Result<Option
     if let Ok(run) = serde_json::from_str::<RunFile>(&text) {
         return Ok(Some(run_file(disk.as_ref(), path, &run)));
     }
+    let text = if crate::yaml::too_deep_at(&text).is_some() { String::new() } else { text };
     match NodeFile::parse(&text) {
         Ok(node) => return Ok(Some(node_file(path, &node))),
         Err(error) if name == "node.yaml" => {

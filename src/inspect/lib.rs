@@ -17,7 +17,7 @@
 //! `certainty` tells whether an entry is committed. `usage` counts writes by the keys that `written_keys` finds.
 //! `format` recognises a file by its first bytes, `last_entries` keeps the end of a log, and `log_end` says whether
 //! that may be missing. `snapshot` and `etcd_backup` describe files of these kinds. `node_logs` reads what nodes have
-//! logged, and `text` turns bytes into text that can be printed in one line.
+//! logged, and `text` turns bytes into text that can be printed in one line. `yaml` limits the nesting of YAML.
 //!
 //! These modules read what they can of running nodes, of copies and of damaged directories, and report the damage. Only
 //! `survivor` refuses a running node, and takes its lock for an instant to find out whether it runs. None of them
@@ -76,3 +76,4 @@ pub mod usage;
 pub mod verify;
 pub mod votes;
 mod written_keys;
+pub mod yaml;

@@ -253,8 +253,8 @@ pub fn wait(text: &str) -> Result<Duration, String> {
 }
 
 /// Shortest and longest duration of a lease on the command line.
-const TTL_MIN: Duration = Duration::from_millis(100);
-const TTL_MAX: Duration = Duration::from_millis(raftctl_kv::state_machine::leases::LEASE_MS_MAX);
+pub const TTL_MIN: Duration = Duration::from_millis(100);
+pub const TTL_MAX: Duration = Duration::from_millis(raftctl_kv::state_machine::leases::LEASE_MS_MAX);
 
 /// Time after which a key is deleted.
 pub fn ttl(text: &str) -> Result<Duration, String> {

@@ -1,6 +1,8 @@
 //! Puts the lines of a command together: a quote that is open at the end of a line goes on with the next one. So the
 //! lines of a text in quotes never run as commands.
 
+use raftctl_diagnostic::Exit;
+
 use crate::text::words::quotes_after;
 
 /// The lines of a command that is not complete yet.
@@ -23,6 +25,11 @@ pub struct CommandText {
 
 /// Note about the lines after an invalid command with a doubtful end.
 pub const REST_NOT_RUN: &str = "the lines after it were not run, because they may be quoted text";
+
+/// The exit code of several commands, of which one has failed with `exit`. Two codes promise that nothing was changed.
+pub fn exit_after(exit: Exit, has_written: bool) -> Exit {
+    if has_written && matches!(exit, Exit::Usage | Exit::Unavailable) { Exit::Failed } else { exit }
+}
 
 impl CommandLines {
     /// Adds a line without its line feed; returns the command when no quote is open.

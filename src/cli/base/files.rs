@@ -1,7 +1,7 @@
 //! Functions for files whose paths the user chooses.
 
 use std::fs;
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Read as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
@@ -13,6 +13,21 @@ use raftctl_cluster::place;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::codec::text::{self, TextError};
+
+/// Maximum size of a script for the simulator.
+const SCRIPT_BYTES_MAX: u64 = 16 * 1024 * 1024;
+
+/// Reads a script for the simulator, which may be a pipe or a device.
+///
+/// # Errors
+/// It cannot be read, or is too large.
+pub fn read_script(path: &Path) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    if fs::File::open(path)?.take(SCRIPT_BYTES_MAX + 1).read_to_end(&mut bytes)? as u64 > SCRIPT_BYTES_MAX {
+        return Err(io::Error::other(format!("a script has at most {} MiB", SCRIPT_BYTES_MAX >> 20)));
+    }
+    Ok(bytes)
+}
 
 /// Writes a file atomically: creates a temporary file, syncs it, and renames it.
 ///

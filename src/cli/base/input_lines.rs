@@ -74,19 +74,19 @@ fn send_lines(source: Box<dyn Read + Send>, line_bytes_max: usize, sender: &mpsc
             }
         };
         bytes += count;
-        if count > line_bytes_max && line.last() != Some(&b'\n') {
-            skip_line(&mut reader);
-            batch.push(Input::TooLong);
-        } else {
-            batch.push(Input::Line(line));
-        }
+        let is_too_long = count > line_bytes_max && line.last() != Some(&b'\n');
+        batch.push(if is_too_long { Input::TooLong } else { Input::Line(line) });
         // If the buffer already has another complete line, the batch is not sent yet.
         let has_next_line = reader.buffer().contains(&b'\n');
-        if !has_next_line || batch.len() >= BATCH_LINES_MAX || bytes >= BATCH_BYTES_MAX {
+        if is_too_long || !has_next_line || batch.len() >= BATCH_LINES_MAX || bytes >= BATCH_BYTES_MAX {
             bytes = 0;
             if sender.blocking_send(std::mem::take(&mut batch)).is_err() {
                 return;
             }
+        }
+        // Only now, because the line may never end.
+        if is_too_long {
+            skip_line(&mut reader);
         }
     }
     // The send fails only if the receiver is gone; then the lines are not needed.

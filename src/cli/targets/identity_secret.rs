@@ -45,7 +45,7 @@ pub fn unpack(stdin: impl Read, directory: &Path) -> Result<(), Failure> {
     if bytes.is_empty() {
         return Err(invalid("it is empty; perhaps the command before the pipe has failed"));
     }
-    let secret: Value = serde_yaml::from_str(&text_in("stdin", &bytes)?)
+    let secret: Value = raftctl_inspect::yaml::from_str(&text_in("stdin", &bytes)?)
         .map_err(|_| invalid("it is not one Kubernetes Secret; `kubectl exec -t` would mix messages into it"))?;
     FILES.iter().try_for_each(|name| {
         let content = secret["data"][name].as_str().and_then(|text| STANDARD.decode(text).ok());

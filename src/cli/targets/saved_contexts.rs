@@ -203,7 +203,7 @@ pub fn find(home: &Path, name: &str) -> Result<Option<SavedContext>, Failure> {
     }
     let path = directory.join(CONTEXT_FILE);
     let text = read_small(&path).map_err(|error| unreadable(&path, &error))?;
-    let file: ContextFile = serde_yaml::from_str(&text).map_err(|error| unreadable(&path, &error))?;
+    let file: ContextFile = raftctl_inspect::yaml::from_str(&text).map_err(|error| unreadable(&path, &error))?;
     Ok(Some(SavedContext {
         name: name.to_owned(),
         endpoints: file.endpoints,

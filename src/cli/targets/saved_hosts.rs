@@ -94,7 +94,7 @@ impl SavedContext {
     fn read<T: DeserializeOwned>(&self, name: &str) -> Result<Vec<T>, Failure> {
         let path = self.directory().join(name);
         match read_small(&path) {
-            Ok(text) => serde_yaml::from_str(&text).map_err(|error| unreadable(&path, &error)),
+            Ok(text) => raftctl_inspect::yaml::from_str(&text).map_err(|error| unreadable(&path, &error)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
             Err(error) => Err(unreadable(&path, &error)),
         }

@@ -13,31 +13,38 @@ pub const INCOMPLETE: &str = "incomplete";
 /// The column or field with the id of a key's lease.
 pub const LEASE: &str = "lease";
 
+/// The column or field with the TTL of a key, in milliseconds.
+pub const TTL: &str = "ttl_ms";
+
+/// The schema of each key in JSON and YAML.
+pub const ITEM_SCHEMA: &str = "raftctl.item/v1";
+
 /// The last document of a scan that has failed, and its last line with `--puts`.
 pub const INCOMPLETE_SCHEMA: &str = "raftctl.incomplete/v1";
 pub const INCOMPLETE_COMMENT: &str = "# raftctl.incomplete/v1";
 pub const INCOMPLETE_CAUSE: &str = "the scan that wrote this export has failed, so keys are missing";
 
 pub fn csv_header(has_values: bool) -> String {
-    if has_values { format!("key,value,{LEASE},{ENCODING_COLUMN}") } else { format!("key,{ENCODING_COLUMN}") }
+    if has_values { format!("key,value,{LEASE},{TTL},{ENCODING_COLUMN}") } else { format!("key,{ENCODING_COLUMN}") }
 }
 
 /// `lease` is empty for a permanent key.
-pub fn csv_row(key: &[u8], value: Option<&[u8]>, lease: &str, wants_base64: bool) -> String {
+pub fn csv_row(key: &[u8], value: Option<&[u8]>, lease: &str, ttl_ms: Option<u64>, wants_base64: bool) -> String {
     let pieces = [key, value.unwrap_or_default()];
     let (texts, is_base64) = as_text(&pieces, wants_base64 || !pieces.into_iter().all(fits_in_cell));
     let encoding = if is_base64 { BASE64 } else { TEXT };
     let escaped = |text: &str| cell(text, Escape::Reversibly);
     // An import takes an empty cell for a key that was forgotten.
     let key = if key.is_empty() { "'".to_owned() } else { escaped(&texts[0]) };
+    let ttl_ms = ttl_ms.map(|ttl_ms| ttl_ms.to_string()).unwrap_or_default();
     match value {
-        Some(_) => format!("{key},{},{},{encoding}", escaped(&texts[1]), escaped(lease)),
+        Some(_) => format!("{key},{},{},{ttl_ms},{encoding}", escaped(&texts[1]), escaped(lease)),
         None => format!("{key},{encoding}"),
     }
 }
 
 pub fn incomplete_csv_row() -> String {
-    format!(",,,{INCOMPLETE}")
+    format!(",,,,{INCOMPLETE}")
 }
 
 /// Spreadsheets drop or replace control characters. LibreOffice can even lose tabs. An apostrophe protects only the

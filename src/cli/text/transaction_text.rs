@@ -13,6 +13,7 @@
 
 use raftctl_cluster::spec::characters::for_parser;
 use raftctl_cluster::spec::mistakes::{self, Mistake};
+use raftctl_inspect::yaml;
 use raftctl_kv::codec::text;
 use raftctl_kv::codec::text::transaction::TransactionText;
 use raftctl_kv::state_machine::{Test, Transaction};
@@ -26,7 +27,7 @@ pub(crate) fn parse(text: &str, base64: bool) -> Result<Transaction, String> {
     let described =
         |Mistake { place, what, hint }| format!("line {}, column {}: {what}; {hint}", place.line, place.column);
     let text = &*for_parser(text).map_err(described)?;
-    let read: TransactionText = serde_yaml::from_str(text).map_err(|error| {
+    let read: TransactionText = yaml::from_str(text).map_err(|error| {
         let mistake = error.location().and_then(|place| mistakes::near(text, place.line()));
         mistake.map_or_else(|| text::plain_words(&error.to_string()), described)
     })?;
@@ -57,7 +58,7 @@ pub(crate) fn refuse_zero(transaction: Transaction) -> Result<Transaction, Strin
 /// Whether the text is complete YAML, so that no quote or bracket is open at its end.
 pub(crate) fn is_complete(text: &[u8]) -> bool {
     serde_json::from_slice::<serde::de::IgnoredAny>(text).is_ok()
-        || serde_yaml::from_slice::<serde::de::IgnoredAny>(text).is_ok()
+        || std::str::from_utf8(text).is_ok_and(|text| yaml::from_str::<serde::de::IgnoredAny>(text).is_ok())
 }
 
 /// Whether a transaction ends with `line`, which has a single `.`. Within a value of several lines, such a line is
@@ -70,7 +71,7 @@ pub(crate) fn ends_before(text: &[u8], line: &[u8]) -> bool {
 
 /// Whether the text has any fields, even if only `then: []`.
 fn has_fields(text: &str) -> bool {
-    matches!(serde_yaml::from_str(text), Ok(Value::Object(fields)) if !fields.is_empty())
+    matches!(yaml::from_str(text), Ok(Value::Object(fields)) if !fields.is_empty())
 }
 
 #[cfg(test)]

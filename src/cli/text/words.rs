@@ -5,6 +5,8 @@ use std::ffi::OsString;
 use std::fmt::Display;
 use std::os::unix::ffi::OsStringExt as _;
 
+use raftctl_diagnostic::{Code, Failure};
+
 /// Why a line cannot be split into words.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WordsError {
@@ -62,13 +64,19 @@ fn double_quoted(line: &[u8], open: usize, word: &mut Vec<u8>) -> Result<usize, 
     Err(WordsError::DoubleQuote { at: open })
 }
 
-/// The warning for a line of which `drops_text` is true.
-pub const DROPPED_TEXT: &str = "quotes or backslashes inside a word were removed, as in a shell; to keep them, put the \
-                                whole word in single quotes, such as '{\"port\":80}'";
+/// Refuses a line of which `drops_text` is true: nobody can tell whether its quotes are syntax or text.
+pub fn refuse_dropped_text(line: &[u8]) -> Result<(), Failure> {
+    if !drops_text(line) {
+        return Ok(());
+    }
+    Err(Failure::new(Code::InvalidLine, "invalid command").cause(
+        "quotes or backslashes inside a word would be lost; put the whole word in single quotes, as in '{\"port\":80}'",
+    ))
+}
 
 /// Whether `split` removes quotes or backslashes that were probably meant as text, as in `{"port":80}` or `C:\data`.
 /// Quotes around a whole word or the value of an option are deliberate, and so is a backslash that is needed.
-pub fn drops_text(line: &[u8]) -> bool {
+fn drops_text(line: &[u8]) -> bool {
     let (mut word_start, mut has_bare, mut has_quoted) = (0, false, false);
     let mut at = 0;
     while let Some(byte) = line.get(at) {

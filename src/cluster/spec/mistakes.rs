@@ -15,10 +15,13 @@ pub struct Mistake {
 /// Number of lines that are checked before the one where the parser failed. The parser may notice a mistake only later.
 const LINES_BEFORE: usize = 3;
 
+/// Longest line that is checked. The time of the search grows with the square of the length.
+const LINE_BYTES_MAX: usize = 4_096;
+
 /// The first mistake near the line where the parser failed.
 pub fn near(text: &str, line: usize) -> Option<Mistake> {
-    let mut lines = text.lines().zip(1..).skip(line.saturating_sub(LINES_BEFORE + 1)).take(LINES_BEFORE + 2);
-    lines.find_map(|(line, number)| {
+    let lines = text.lines().zip(1..).skip(line.saturating_sub(LINES_BEFORE + 1)).take(LINES_BEFORE + 2);
+    lines.filter(|(line, _)| line.len() <= LINE_BYTES_MAX).find_map(|(line, number)| {
         let (what, at, width, corrected) =
             [indentation, blank, address, variable, title].into_iter().find_map(|mistake| mistake(line))?;
         let place = Place { line: number, column: line[..at].chars().count() + 1, width };

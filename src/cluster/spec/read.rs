@@ -4,6 +4,7 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use raftctl_inspect::yaml::{NESTING_MAX, too_deep_at};
 use raftctl_kv::codec::text::{self, TextError};
 use serde_yaml::Value;
 use strsim::osa_distance;
@@ -18,10 +19,6 @@ use super::variables::Lookup;
 use super::{FILE_BYTES_MAX, NODES_MAX, Spec, is_name, text_of_size};
 use super::{table, walk};
 use crate::declared;
-
-/// Maximum number of opening brackets and braces in a file. The time of the parser grows with the square of their
-/// nesting.
-const BRACKETS_MAX: usize = 1_000;
 
 const INIT_HINT: &str = "`raftctl config init` creates a file to start from";
 
@@ -243,13 +240,13 @@ fn read_bounded(reader: impl Read, origin: &str) -> Result<String, SpecError> {
 }
 
 pub(super) fn refuse_brackets(origin: &str, text: &str) -> Result<(), SpecError> {
-    let Some((at, _)) = text.match_indices(['[', '{']).nth(BRACKETS_MAX) else { return Ok(()) };
+    let Some(at) = too_deep_at(text) else { return Ok(()) };
     let place = place_of_offset(text, at);
     Err(SpecError::at(
         origin,
         text,
         place,
-        format!("more than {BRACKETS_MAX} opening brackets, so this is not a cluster file"),
+        format!("more than {NESTING_MAX} nested brackets, so this is not a cluster file"),
     )
     .hint(SIZE_HINT))
 }

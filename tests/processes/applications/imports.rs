@@ -8,7 +8,7 @@ use std::process::Stdio;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 
-use crate::common::{Home, Ran, Terminal, raftctl, wait_until};
+use crate::common::{Home, Ran, Terminal, has_program, raftctl, wait_until};
 
 /// Saves a file in the home, and returns its path.
 fn file(home: &Home, name: &str, content: impl AsRef<[u8]>) -> String {
@@ -129,14 +129,16 @@ fn the_sample_of_a_csv_export_is_read_also_after_a_spreadsheet_has_saved_it() {
         assert_eq!(home.ok(&["scan"]).stdout, wanted, "{name}");
         home.ok(&["delete", "--all"]);
     }
+    home.ok(&["submit", "-f", &sample("with-ttls.csv")]);
+    assert_eq!(home.ok(&["scan", "--puts"]).stdout, "put colour green\nput --ttl 1h session open\n");
 }
 
 #[test]
 fn no_csv_has_a_live_formula() {
     let home = Home::alone(&[]);
-    assert_eq!(home.ok(&["scan", "-o", "csv"]).stdout, "\u{feff}key,value,lease,raftctl_encoding\n");
+    assert_eq!(home.ok(&["scan", "-o", "csv"]).stdout, "\u{feff}key,value,lease,ttl_ms,raftctl_encoding\n");
     home.ok(&["put", "01234", "=1+1"]);
-    assert!(home.ok(&["scan", "-o", "csv"]).stdout.ends_with("\n'01234,'=1+1,,text\n"));
+    assert!(home.ok(&["scan", "-o", "csv"]).stdout.ends_with("\n'01234,'=1+1,,,text\n"));
     for option in ["--csv", "-ocsv"] {
         assert!(home.ok(&["log", "show", "n1", option]).stdout.contains(",put,01234,'=1+1,false,"));
     }
@@ -144,18 +146,138 @@ fn no_csv_has_a_live_formula() {
 }
 
 #[test]
-fn a_copy_leaves_out_locks_and_warns_of_other_leases() {
+fn a_copy_keeps_ttls_and_leaves_out_locks() {
     let home = Home::alone(&[]);
-    let lease = home.ok(&["leases", "grant", "1h"]).stdout.trim().to_owned();
+    let lease = home.ok(&["leases", "grant", "2h"]).stdout.trim().to_owned();
     home.ok(&["put", &format!("app/job/{lease}"), "holder", "--lease", &lease]);
+    home.ok(&["put", "app/address", "here", "--lease", &lease]);
     home.ok(&["put", "app/session", "open", "--ttl", "1h"]);
+    let wanted = "put --ttl 2h app/address here\nput --ttl 1h app/session open\n";
+    assert_eq!(home.ok(&["scan", "app/", "--puts"]).stdout, wanted);
     for export in ["-o json", "-o yaml", "-o csv", "-o json --sort key"] {
         let copied = home.follow(&format!("raftctl scan app/ {export} | raftctl submit -q - --prefix copy/"));
-        assert!(copied.stderr.contains("1 key with a lease") && copied.stderr.contains("1 key of locks"), "{copied:?}");
-        assert_eq!(home.ok(&["scan", "copy/"]).stdout, "copy/app/session\topen\n");
+        assert!(copied.stderr.contains("1 key of locks") && copied.stderr.lines().count() == 1, "{copied:?}");
+        assert_eq!(home.ok(&["scan", "copy/", "--puts"]).stdout, wanted.replace("app/", "copy/app/"));
+        home.ok(&["delete", "--prefix", "copy/"]);
     }
-    let puts = home.ok(&["scan", "app/", "--puts", "-q"]);
-    assert!(puts.stdout == "put app/session open\n" && puts.stderr.contains("2 keys with a lease"), "{puts:?}");
+}
+
+/// Commands that print keys. Each runs with every output format.
+const LISTINGS: [&str; 18] = [
+    "raftctl scan",
+    "raftctl scan --puts",
+    "raftctl scan --keys-only",
+    "raftctl scan --keys-only --base64",
+    "raftctl scan --sum",
+    "raftctl get a",
+    "raftctl watch --prefix '' --from 1 --count 4",
+    "raftctl log state n1",
+    "raftctl log state n1 --key a",
+    "raftctl log state n1 --at 1 --diff 6",
+    "raftctl log show n1",
+    "raftctl log show n1 --key a",
+    "raftctl log export n1",
+    "raftctl snapshot show backup --items",
+    "raftctl restore --all --at 4 --exact --dry-run --values",
+    "raftctl leases show 7",
+    "echo 'then: [{op: get, key: a}]' | raftctl txn -f -",
+    "echo scan | raftctl shell",
+];
+
+/// Commands that print keys in one format.
+const ANSWERS: [&str; 8] = [
+    r#"echo '{"id":1,"op":"scan","prefix":""}' | raftctl pipe"#,
+    r#"echo '{"id":1,"op":"get","key":"a"}' | raftctl pipe"#,
+    r#"(coproc raftctl pipe; echo '{"id":1,"op":"watch","prefix":"","from":1}' >&"${COPROC[1]}"; head -n 3 <&"${COPROC[0]}")"#,
+    r#"(coproc raftctl pipe; echo '{"id":1,"op":"watch","prefix":"","from":1}' >&"${COPROC[1]}"; sed -n '2p;2q' <&"${COPROC[0]}")"#,
+    r#"curl -s "$http/kv/?list""#,
+    r#"curl -sN -m 1 "$http/watch/?prefix&from=1""#,
+    r#"curl -s "$http/txn" -d '{"then":[{"op":"get","key":"a"}]}'"#,
+    r#"curl -s "$http/v3/kv/range" -d '{"key":"YQ=="}'"#,
+];
+
+#[test]
+fn every_listing_of_keys_reproduces_them_or_changes_nothing() {
+    let home = Home::alone(&["--etcd", "127.0.0.1:0"]);
+    let mut shell = home.reader();
+    shell.ok("export RAFTCTL_TIMEOUT=180s RAFTCTL_CLUSTER=demo; raftctl cluster up -d --nodes 1 --name copy");
+    shell.ok(r"printf 'put a old\nput a =1\nput gone x\ndelete gone\nput id 7 --ttl 1h\n' | raftctl submit -");
+    shell.ok("raftctl leases grant 2h --id 7 && raftctl put z 9 --lease 7 && raftctl snapshot save backup");
+    shell.ok(&format!("http={}", home.json(&["status", "--cluster", "demo"])["members"][0]["etcd"]));
+    let original = shell.ok("raftctl scan --puts");
+    let formats = ["table", "json", "yaml", "csv"];
+    let listings = LISTINGS.iter().flat_map(|listing| formats.map(|format| format!("{listing} -o {format}")));
+    let answers = ANSWERS.into_iter().filter(|line| !line.starts_with("curl") || has_program("curl"));
+    let mut imported = Vec::new();
+    for listing in listings.chain(answers.map(str::to_owned)) {
+        // Not every command has every format.
+        if shell.run(&format!("{listing} >listing 2>/dev/null; test -s listing")).1 != 0 {
+            assert!(
+                listing.contains(" -o ") && (!listing.ends_with("json") || listing.contains("--puts")),
+                "{listing}"
+            );
+            continue;
+        }
+        let (said, exit) = shell.run("raftctl submit -f listing --cluster copy");
+        let copy = shell.ok("raftctl scan --puts --cluster copy");
+        assert_eq!((exit, &*copy), if exit == 0 { (0, &*original) } else { (2, "") }, "{listing}: {said:?}");
+        if exit == 0 {
+            shell.ok("raftctl delete --all --cluster copy");
+            imported.push(listing);
+        } else if !listing.ends_with("table") && !listing.contains("/v3/") && !listing.contains("/watch/") {
+            assert!(said.concat().contains("scan -o"), "{listing}: {said:?}");
+        }
+    }
+    assert_eq!(imported.len(), 6, "{imported:?}");
+}
+
+#[test]
+fn a_mistake_changes_nothing_in_a_file_and_is_no_usage_error_in_a_stream() {
+    let home = Home::alone(&["--set", "limits.max_value_size=2KiB"]);
+    let large = format!("put b {}", "x".repeat(3_000));
+    for last in ["icnr b", "put b -f missing", "put b 'open", "# raftctl.incomplete/v1", &large] {
+        let path = file(&home, "lines", format!("incr a\n{last}\n"));
+        for line in [format!("raftctl submit -f {path}"), format!("raftctl submit - < {path}")] {
+            let refused = home.follow(&line);
+            assert!(refused.exit == 2 && refused.stderr.contains("nothing was written"), "{refused:?}");
+        }
+        assert_eq!(home.run(&["get", "a"]).exit, 3);
+        let stream = home.follow(&format!("cat {path} | raftctl submit -"));
+        assert!(stream.exit == 1 && stream.stdout.starts_with("Applied 1 command"), "{stream:?}");
+        home.ok(&["delete", "a"]);
+    }
+    let path = file(&home, "lines", "not for submit\nput once -f /dev/fd/3\n");
+    home.reader().ok(&format!("{{ read -r; raftctl submit -; }} < {path} 3< <(echo read)"));
+    assert_eq!(home.ok(&["get", "once", "--raw"]).stdout, "read\n");
+}
+
+#[test]
+fn a_transaction_that_did_nothing_fails_alone_and_in_a_file() {
+    let home = Home::alone(&[]);
+    let guarded = "if: [{key: lock, revision: 16}]\nthen: [{op: put, key: a, value: b}]\n";
+    let path = file(&home, "guarded.yaml", guarded);
+    let alone = home.run(&["txn", "-f", &path, "-o", "json"]);
+    assert!(alone.exit == 5 && alone.stdout.contains("\"else\""), "{alone:?}");
+    assert_eq!(submit(&home, "lines", format!("txn -f {path}\n"), &[]).exit, 5);
+    home.ok(&["txn", "-f", &file(&home, "else.yaml", format!("{guarded}else: [{{op: get, key: lock}}]\n"))]);
+}
+
+#[test]
+fn endless_and_deeply_nested_input_is_refused() {
+    let home = Home::alone(&[]);
+    let deep = file(&home, "deep.yaml", format!("---\nschema: raftctl.item/v1\nthen: {}", "[".repeat(50_000)));
+    for (line, wanted) in [
+        ("raftctl submit -f /dev/zero".to_owned(), "is not text"),
+        ("tr '\\0' x < /dev/zero | raftctl submit -".to_owned(), "too long"),
+        ("raftctl sim run /dev/zero".to_owned(), "at most 16 MiB"),
+        (format!("raftctl txn -f {deep}"), "nested brackets"),
+        (format!("raftctl submit -f {deep}"), "nested brackets"),
+        (format!("raftctl learn {deep}"), "nested brackets"),
+        (format!("raftctl config check {deep}"), "nested brackets"),
+    ] {
+        let refused = home.follow(&line);
+        assert!(refused.exit == 2 && refused.stderr.contains(wanted), "{line}: {refused:?}");
+    }
 }
 
 #[test]

@@ -61,7 +61,8 @@ impl LoadedLesson {
                 .cause(format!("a lesson has at most {} KiB", FILE_BYTES_MAX / 1024)));
         }
         let text = files::text_in(&origin, &bytes)?;
-        let lesson = Lesson::read(&text).map_err(|error| invalid_yaml(&origin, &text, &error))?;
+        let lesson = raftctl_inspect::yaml::check_nesting(&text).and_then(|()| Lesson::read(&text));
+        let lesson = lesson.map_err(|error| invalid_yaml(&origin, &text, &error))?;
         LoadedLesson::load(None, origin, text, lesson, path.parent())
     }
 
@@ -168,7 +169,7 @@ fn script(name: &str, folder: Option<&Path>) -> Result<String, String> {
         return found.map(|script| script.text.to_owned());
     }
     let path = folder.unwrap_or(Path::new("")).join(name);
-    let bytes = std::fs::read(&path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+    let bytes = files::read_script(&path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
     text::decode(&bytes).map_err(|error| format!("cannot read {}: {error}", path.display()))
 }
 

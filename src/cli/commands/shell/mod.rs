@@ -17,7 +17,7 @@ use raftctl_kv::state_machine::Transaction;
 
 use crate::Context;
 use crate::base::arguments::{ReadOptions, consistency_word};
-use crate::base::command_lines::{CommandLines, CommandText, REST_NOT_RUN};
+use crate::base::command_lines::{CommandLines, CommandText, REST_NOT_RUN, exit_after};
 use crate::base::facts;
 use crate::connection::background_locks::HeldLocks;
 use crate::connection::outage;
@@ -31,7 +31,7 @@ use crate::connection::status_report as status;
 use crate::targets::selection::{self, Target};
 use crate::terminal::output::{object, printable};
 use crate::text::transaction_text;
-use crate::text::words::{DROPPED_TEXT, drops_text};
+use crate::text::words::refuse_dropped_text;
 
 mod attend;
 mod command;
@@ -91,6 +91,7 @@ pub fn run(context: &Context, _arguments: Args) -> Result<Exit, Failure> {
             is_timed: false,
             source,
             first_failure: None,
+            has_written: false,
             locks: HeldLocks::start()?,
             lock_names: BTreeMap::new(),
             last_lock: 0,
@@ -115,6 +116,7 @@ struct Shell<'a> {
     is_timed: bool,
     source: Source,
     first_failure: Option<Exit>,
+    has_written: bool,
     locks: HeldLocks,
     /// The held locks, by their names.
     lock_names: BTreeMap<Vec<u8>, u64>,
@@ -186,7 +188,8 @@ impl Shell<'_> {
                 self.context.printer.note(format_args!("{millis:.1} ms"));
             }
         }
-        let failed = self.first_failure.filter(|_| !self.source.is_terminal());
+        let failed =
+            self.first_failure.filter(|_| !self.source.is_terminal()).map(|exit| exit_after(exit, self.has_written));
         Ok(failed.unwrap_or(Exit::Done))
     }
 
@@ -231,15 +234,14 @@ impl Shell<'_> {
     }
 
     async fn execute(&mut self, command: &CommandText) -> Result<Flow, Failure> {
-        let parsed = command::parse(&command.text, &self.defaults);
+        let parsed = command::parse(&command.text, &self.defaults).and_then(|parsed| match parsed {
+            ShellCommand::Write(_) | ShellCommand::Read(_) | ShellCommand::Lock(_) => {
+                refuse_dropped_text(&command.text).map(|()| parsed)
+            }
+            _ => Ok(parsed),
+        });
         // The lines after an invalid `txn` are its text.
         self.skips_rest = parsed.is_err() && (command.has_doubtful_end || command::is_transaction(&command.text));
-        let has_data = matches!(parsed, Ok(ShellCommand::Write(_) | ShellCommand::Read(_) | ShellCommand::Lock(_)));
-        if has_data && drops_text(&command.text) {
-            let place =
-                if self.source.is_terminal() { String::new() } else { format!("line {}: ", command.first_line) };
-            self.context.printer.alert(format_args!("{place}{DROPPED_TEXT}"));
-        }
         match parsed? {
             ShellCommand::Nothing => {}
             ShellCommand::Quit => return Ok(Flow::Quit),
@@ -310,6 +312,7 @@ impl Shell<'_> {
         let began = Instant::now();
         let reply = self.send_write(&format!("the {}", write.word), &write.request).await?;
         let exit = one::report(context, write, options, reply, began)?;
+        self.has_written = true;
         if let Some(meant) = one::intended_command(write).filter(|_| exit == Exit::Absent) {
             context.printer.note(format_args!("try: {meant}"));
         }

@@ -68,7 +68,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         return run_one(context, seed, &arguments.world.options(), arguments.trace);
     }
     let path = Path::new(&arguments.what);
-    let bytes = std::fs::read(path).map_err(|error| {
+    let bytes = files::read_script(path).map_err(|error| {
         Failure::new(Code::Unreadable, format!("cannot read {}", path.display()))
             .because(&error)
             .fix("specify a number, or the path of a script")

@@ -1,10 +1,11 @@
 //! Opens the input of `submit -f`, and tells commands from data by their content.
 //!
-//! Commands are sent as they arrive, so only the first line is read ahead. Data is read twice, because every row is
-//! checked before the first write. Data from a pipe is therefore copied to a temporary file.
+//! A file is read twice, because all of it is checked before the first write. Data from a pipe is therefore copied to a
+//! temporary file. Commands from a pipe are sent as they arrive, so only their first line is read ahead.
 
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Cursor, IsTerminal as _, Read, Seek as _};
+use std::os::fd::AsFd as _;
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::quoting::quoted_path;
@@ -14,7 +15,7 @@ use raftctl_kv::codec::text::{self, TextReader};
 use raftctl_storage::snapshot_file::SNAPSHOT_MAGIC;
 
 use super::InputFormat;
-use super::import::{dotenv, export};
+use super::import::{dotenv, export, listing_failure};
 use crate::base::files;
 use crate::base::input_lines::Blocking;
 use crate::connection::requests::write::parse::OPERATIONS;
@@ -42,13 +43,38 @@ pub(super) enum Input {
 
 pub(super) struct Commands {
     pub bytes: Box<dyn Read + Send>,
-    /// Known for a regular file.
-    pub size_bytes: Option<u64>,
+    /// None for a stream.
+    pub regular: Option<RegularFile>,
     /// Whether a person types them.
     pub is_terminal: bool,
     /// Whether there are only blank lines and comments.
     pub is_empty: bool,
     pub looks_like_data: bool,
+}
+
+/// A file that can be read again. Stdin may be one, of which an earlier command has read a part.
+pub(super) struct RegularFile {
+    file: File,
+    start: u64,
+    pub size_bytes: u64,
+}
+
+impl RegularFile {
+    fn of(mut file: File) -> io::Result<Option<RegularFile>> {
+        let metadata = file.metadata()?;
+        if !metadata.is_file() {
+            return Ok(None);
+        }
+        let start = file.stream_position()?;
+        Ok(Some(RegularFile { file, start, size_bytes: metadata.len().saturating_sub(start) }))
+    }
+
+    /// All earlier readers must have ended, because they share one position.
+    pub(super) fn read_again(&self) -> io::Result<Box<dyn Read + Send>> {
+        let mut file = self.file.try_clone()?;
+        file.seek(io::SeekFrom::Start(self.start))?;
+        Ok(Box::new(file))
+    }
 }
 
 impl Source {
@@ -68,8 +94,11 @@ impl Source {
     /// Blocks until the first line with content has arrived, and for data from a pipe until its end.
     pub(super) fn recognize(self, named: Option<InputFormat>) -> Result<Input, Failure> {
         let unreadable = |error: io::Error| files::unreadable(Code::LinesUnreadable, &self.name, &error);
-        let metadata = self.file.as_ref().map(File::metadata).transpose().map_err(unreadable)?;
-        let size_bytes = metadata.filter(std::fs::Metadata::is_file).map(|metadata| metadata.len());
+        let file = self
+            .file
+            .as_ref()
+            .map_or_else(|| io::stdin().as_fd().try_clone_to_owned().map(File::from), File::try_clone);
+        let regular = file.and_then(RegularFile::of).map_err(unreadable)?;
         let bytes: Box<dyn Read + Send> = match &self.file {
             Some(file) => Box::new(file.try_clone().map_err(unreadable)?),
             None => Box::new(io::stdin()),
@@ -84,7 +113,11 @@ impl Source {
         // A person who types a command with a mistake must get its error at once, and not at the end of the input.
         let is_terminal = self.file.is_none() && io::stdin().is_terminal();
         let found = if is_terminal { InputFormat::Commands } else { found };
-        if let Some(line) = first_line.filter(|_| named.is_none() && !is_terminal)
+        let first_line = first_line.filter(|_| named.is_none() && !is_terminal);
+        if first_line.as_ref().is_some_and(|line| is_listing(&String::from_utf8_lossy(line))) {
+            return Err(listing_failure(&self.name));
+        }
+        if let Some(line) = first_line
             && let Some((format, fix)) = unsupported_format(&line, self.path.as_deref())
         {
             let failure = Failure::new(Code::InvalidRow, format!("cannot import {}", self.name));
@@ -96,14 +129,14 @@ impl Source {
             let looks_like_data = found != InputFormat::Commands;
             return Ok(Input::Commands(Commands {
                 bytes: Box::new(whole),
-                size_bytes,
+                regular,
                 is_terminal,
                 is_empty,
                 looks_like_data,
             }));
         }
         let mut file = match &self.file {
-            Some(file) if size_bytes.is_some() => file.try_clone().map_err(unreadable)?,
+            Some(file) if regular.is_some() => file.try_clone().map_err(unreadable)?,
             _ => copy_to_temporary_file(&mut whole)?,
         };
         file.rewind().map_err(unreadable)?;
@@ -121,6 +154,9 @@ impl Source {
         if start.starts_with(b"\x1f\x8b") {
             let fix = (format!("gzip -dc {path} | "), from_stdin(same_command()));
             return Some(failure.cause("it is compressed with gzip").fix(fix));
+        }
+        if start.starts_with(&[0; 4]) {
+            return Some(failure.cause("it begins with zero bytes").fix("check the path"));
         }
         if start.starts_with(b"SQLite format 3\0") {
             return Some(failure.cause("it is an SQLite database").fix("export a table with `sqlite3 -csv -header`"));
@@ -173,8 +209,9 @@ fn format_of(first_line: &[u8], path: Option<&Path>) -> InputFormat {
     }
     let extension = extension_of(path);
     let is_csv_by_name = ["csv", "tsv"].contains(&extension.as_str());
-    // The key in a line of `scan` may contain `=`. In a .env file, a tab comes before a comment.
-    let is_pair_with_tab = matches!(content.split('\t').collect::<Vec<_>>()[..], [key, value] if !value.trim_start().starts_with(['#', '=']) && !key.trim_end().ends_with('=') && key != "export");
+    // The key in a line of `scan` may contain `=`. In a .env file, a tab comes before a comment or ` = `.
+    let is_of_env = |rest: &str| rest.starts_with('#') || rest.split(' ').next() == Some("=");
+    let is_pair_with_tab = matches!(content.split('\t').collect::<Vec<_>>()[..], [key, value] if !is_of_env(value.trim_start()) && !key.trim_end().ends_with('=') && key != "export");
     if resembles_command(content.split(['=', ',', ';', '\t', '|']).next().unwrap_or_default()) && !is_csv_by_name {
         InputFormat::Commands
     } else if ["jsonl", "ndjson"].contains(&extension.as_str()) && content != "[" {
@@ -218,6 +255,20 @@ fn unsupported_format(first_line: &[u8], path: Option<&Path>) -> Option<(&'stati
         Some(("XML or HTML", "convert it to CSV or JSON"))
     } else {
         None
+    }
+}
+
+/// Whether this is the first line of keys as `log`, `snapshot show`, `watch` or `leases` print them for people, or of a
+/// document in YAML.
+fn is_listing(line: &str) -> bool {
+    let words: Vec<&str> = line.split_whitespace().take(3).collect();
+    match words[..] {
+        ["KEY", "REVISION", "CREATED"] | ["INDEX", "TERM", _] | ["LEASE", "TTL", "LEFT"] | ["+" | "~", _, "="] => true,
+        ["schema:", schema] => schema.starts_with("raftctl."),
+        ["cluster", _] => line.starts_with("cluster     "),
+        ["PREFIX", "KEYS", _] => true,
+        [revision, "put" | "delete", _] => revision.parse::<u64>().is_ok() && line.split('\t').count() > 2,
+        _ => false,
     }
 }
 
@@ -299,6 +350,8 @@ mod tests {
             ("PUT a b,c", InputFormat::Commands),
             ("raftctl put a 1,2", InputFormat::Commands),
             ("a=b\tvalue", InputFormat::Csv),
+            ("a\t=1+1", InputFormat::Csv),
+            ("A\t= 1", InputFormat::Env),
             ("A=1\t# one", InputFormat::Env),
             ("[database]", InputFormat::Commands),
         ] {

@@ -1,5 +1,7 @@
 //! `submit -` with a file of commands: parses its lines for the sender, and reports their results.
 //!
+//! A regular file is parsed twice, so that a mistake in it changes nothing.
+//!
 //! Reading stops at the first failure unless `--keep-going` is set. The command still waits for the open lines, so that
 //! the result of every line that was read is known.
 
@@ -7,28 +9,30 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
 
 use indicatif::HumanCount;
+use raftctl_client::Client;
 use raftctl_diagnostic::advice::Advice;
 use raftctl_diagnostic::{Code, Exit, Failure};
+use raftctl_kv::api::KEY_SIZE_MAX;
 use raftctl_kv::codec::text::{self, TextError};
 use tokio::sync::mpsc;
 
-use super::LinesArgs;
 use super::input::Commands;
 use super::line_ranges::LineRanges;
 use super::sender::{self, Producer, State, WriteResult};
+use super::{LinesArgs, NOTHING_WRITTEN, check_value_size};
 use crate::Context;
-use crate::base::command_lines::{CommandLines, CommandText, REST_NOT_RUN};
+use crate::base::command_lines::{CommandLines, CommandText, REST_NOT_RUN, exit_after};
 use crate::base::files;
 use crate::base::input_lines::{Input, read_lines};
 use crate::connection::remote;
 use crate::connection::requests::write::one::Write;
-use crate::connection::requests::write::parse::{LINE_BYTES_MAX, parse};
+use crate::connection::requests::write::parse::{LINE_BYTES_MAX, parse, parse_ahead};
 use crate::connection::requests::write::settle::Ticket;
-use crate::processes::interrupt::ctrl_c;
+use crate::processes::interrupt::Interrupt;
 use crate::terminal::output::object;
 use crate::terminal::progress::Progress;
 use crate::text::export_format::{INCOMPLETE_CAUSE, INCOMPLETE_COMMENT};
-use crate::text::words::{DROPPED_TEXT, counted, counted_in_groups, drops_text, took};
+use crate::text::words::{counted_in_groups, took};
 
 /// Maximum number of different causes that are reported.
 const CAUSES_MAX: usize = 20;
@@ -36,21 +40,40 @@ const CAUSES_MAX: usize = 20;
 /// Maximum number of separate ranges of failed lines that are remembered; a run with more of them ends early.
 const RANGES_MAX: usize = 100_000;
 
-pub(super) fn run(context: &Context, arguments: &LinesArgs, commands: Commands) -> Result<Exit, Failure> {
+/// Size up to which values are not worth a request for the cluster's limit.
+const SMALL_VALUE_BYTES: u64 = 1024;
+
+pub(super) fn run(context: &Context, arguments: &LinesArgs, name: &str, commands: Commands) -> Result<Exit, Failure> {
     let mut lines = read_lines(commands.bytes, LINE_BYTES_MAX)?;
-    let mut run = Run::new(context, arguments);
-    let what = if arguments.dry_run { "checking the commands" } else { "running the commands" };
+    let size_bytes = commands.regular.as_ref().map(|file| file.size_bytes);
     // A spinner would erase what the user types.
-    let progress =
-        if commands.is_terminal { Progress::hidden() } else { Progress::of_bytes(context, what, commands.size_bytes) };
+    let progress_of =
+        |what| if commands.is_terminal { Progress::hidden() } else { Progress::of_bytes(context, what, size_bytes) };
+    let mut check = Run { parse: if arguments.dry_run { parse } else { parse_ahead }, ..Run::new(context, arguments) };
     if arguments.dry_run {
-        remote::block_on_read("the check", run.check_all(&mut lines, &progress))?;
-        drop(progress);
-        return run.report_check();
+        remote::block_on_read("the check", check.check_all(&mut lines, &progress_of("checking the commands")))?;
+        return check.report_check();
     }
+    // With --keep-going, the user wants the valid lines whatever the others are.
+    if let Some(file) = commands.regular.as_ref().filter(|_| !arguments.keep_going) {
+        let checked =
+            remote::block_on_read("the check", check.check_all(&mut lines, &progress_of("checking the commands")));
+        checked.and_then(|()| check.verdict()).map_err(|failure| failure.also(NOTHING_WRITTEN))?;
+        let bytes = file.read_again().map_err(|error| files::unreadable(Code::LinesUnreadable, name, &error))?;
+        lines = read_lines(bytes, LINE_BYTES_MAX)?;
+    }
+    let mut run = Run::new(context, arguments);
+    let progress = progress_of("running the commands");
+    let mut interrupt = Interrupt::listen()?;
     let ticket = remote::block_on(remote::with_client(context, None, async |client| {
+        let checked = tokio::select! {
+            biased;
+            checked = check.check_with_cluster(client, name, arguments) => checked,
+            () = interrupt.wait() => Err(Failure::new(Code::Interrupted, "the check was interrupted")),
+        };
+        checked.map_err(|failure| failure.also(NOTHING_WRITTEN))?;
         client.open_session();
-        sender::send(client, &mut run, lines, arguments.limits(context), ctrl_c()?.next(), &progress).await;
+        sender::send(client, &mut run, lines, arguments.limits(context), interrupt.wait(), &progress).await;
         Ok(Ticket::of_all_writes(client).expect("the session was opened above"))
     }))?;
     drop(progress);
@@ -66,6 +89,7 @@ pub(super) fn report_interrupt_before_first_line(context: &Context, arguments: &
 
 struct Run<'a> {
     context: &'a Context,
+    parse: fn(&[u8]) -> Result<Option<Write>, Failure>,
     /// Lines that were read and not yet parsed.
     input: VecDeque<Input>,
     /// Size of the lines that were taken from the input.
@@ -92,8 +116,8 @@ struct Run<'a> {
     causes: BTreeMap<String, LineRanges>,
     /// The first line that is not UTF-8.
     first_binary: Option<u64>,
-    /// The first line that has lost quotes or backslashes, and the number of such lines.
-    altered: Option<(u64, u64)>,
+    /// In a check: the size of the largest value, and its line.
+    largest_value: (u64, u64),
     results: Results,
 }
 
@@ -121,6 +145,7 @@ impl<'a> Run<'a> {
     fn new(context: &'a Context, arguments: &LinesArgs) -> Run<'a> {
         Run {
             context,
+            parse,
             input: VecDeque::new(),
             taken_bytes: 0,
             began: Instant::now(),
@@ -137,7 +162,7 @@ impl<'a> Run<'a> {
             first_failure: None,
             causes: BTreeMap::new(),
             first_binary: None,
-            altered: None,
+            largest_value: (0, 0),
             results: Results::default(),
         }
     }
@@ -146,12 +171,38 @@ impl<'a> Run<'a> {
     async fn check_all(&mut self, lines: &mut mpsc::Receiver<Vec<Input>>, progress: &Progress) -> Result<(), Failure> {
         while !self.ended {
             self.receive(lines.recv().await);
-            while self.next_write().is_some() {
+            while let Some((line, write)) = self.next_write() {
+                let long_key = write.keys.iter().find(|key| key.len() > KEY_SIZE_MAX);
+                let long_key =
+                    long_key.map(|key| format!("a key has {} bytes, and the limit is {KEY_SIZE_MAX}", key.len()));
+                if let Some(why) = long_key.or(write.request.check().err()) {
+                    self.fail(line, Failure::new(Code::InvalidLine, "invalid command").cause(why));
+                }
                 self.tally.valid += 1;
+                self.largest_value = self.largest_value.max((write.largest_value_bytes() as u64, line));
             }
             progress.set_done(self.taken_bytes);
         }
         Ok(())
+    }
+
+    /// The result of `check_all`.
+    fn verdict(&mut self) -> Result<(), Failure> {
+        if let Some((line, failure)) = self.first_failure.take() {
+            let what = format!("line {line} would fail: {}", failure.what);
+            return Err(Failure { what, ..failure }.fix("correct the line, and run the same command again"));
+        }
+        if self.is_incomplete { Err(incomplete_export()) } else { Ok(()) }
+    }
+
+    /// Compares the values that `check_all` has seen with the cluster's limit.
+    async fn check_with_cluster(&self, client: &mut Client, name: &str, arguments: &LinesArgs) -> Result<(), Failure> {
+        if self.largest_value.0 <= SMALL_VALUE_BYTES {
+            return Ok(());
+        }
+        let in_force = client.settings(arguments.limits(self.context).timeout).await;
+        let in_force = in_force.map_err(|error| remote::failure("the request for the cluster's limits", &error))?;
+        check_value_size(name, self.largest_value, in_force.settings.max_value_size)
     }
 
     fn fail(&mut self, line: u64, failure: Failure) {
@@ -219,18 +270,10 @@ impl<'a> Run<'a> {
 
     fn write_in(&mut self, command: &CommandText) -> Result<Option<Write>, Failure> {
         self.is_incomplete |= text::trim_line(&command.text) == INCOMPLETE_COMMENT.as_bytes();
-        let write = parse(text::trim_line(&command.text));
+        let write = (self.parse)(text::trim_line(&command.text));
         if write.is_err() && command.has_doubtful_end {
             self.ended = true;
             return write.map_err(|failure| failure.also(REST_NOT_RUN));
-        }
-        if write.is_ok() && drops_text(text::trim_line(&command.text)) {
-            let (_, count) = self.altered.get_or_insert((command.first_line, 0));
-            *count += 1;
-            // The input may never end, so the first warning does not wait for the report.
-            if *count == 1 {
-                self.context.printer.alert(format_args!("line {}: {DROPPED_TEXT}", command.first_line));
-            }
         }
         write
     }
@@ -256,15 +299,9 @@ impl<'a> Run<'a> {
         (!self.reached_end).then_some(next.max(self.from_line))
     }
 
-    fn report_check(self) -> Result<Exit, Failure> {
+    fn report_check(mut self) -> Result<Exit, Failure> {
         self.print_warnings();
-        if let Some((line, failure)) = self.first_failure {
-            let what = format!("line {line} would fail: {}", failure.what);
-            return Err(Failure { what, ..failure }.fix("correct the line, and check the file again"));
-        }
-        if self.is_incomplete {
-            return Err(incomplete_export());
-        }
+        self.verdict()?;
         let printer = &self.context.printer;
         if printer.is_table() {
             let commands = counted_in_groups(self.tally.valid, "command");
@@ -288,10 +325,6 @@ impl<'a> Run<'a> {
                 "line {line} is not UTF-8 and was submitted as raw bytes; if it is text, {}",
                 TextError::FIX
             ));
-        }
-        if let Some((first, count @ 2..)) = self.altered {
-            let others = counted(count - 1, "more line");
-            printer.alert(format_args!("quotes or backslashes were also removed in {others} after line {first}"));
         }
     }
 
@@ -356,9 +389,10 @@ impl<'a> Run<'a> {
                 .fix(advice));
         }
         let Some((line, failure)) = self.first_failure else {
-            return if self.is_incomplete { Err(incomplete_export()) } else { Ok(Exit::Done) };
+            let exit = exit_after(Exit::Usage, applied > 0);
+            return if self.is_incomplete { Err(incomplete_export().exit(exit)) } else { Ok(Exit::Done) };
         };
-        let exit = if unknown > 0 { Exit::Unknown } else { failure.exit };
+        let exit = if unknown > 0 { Exit::Unknown } else { exit_after(failure.exit, applied > 0) };
         Err(Failure::new(Code::LinesFailed, format!("line {line} failed: {}", failure.what))
             .cause(failure.cause.unwrap_or_default())
             .fix(advice)

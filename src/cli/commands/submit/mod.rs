@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use clap::ValueEnum as _;
 use raftctl_cluster::quoting::quoted;
+use raftctl_cluster::spec::size_text;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::state_machine::Branch;
@@ -41,6 +42,8 @@ const IN_FLIGHT: u32 = 1_024;
 /// Default time limit for the answer to one of many writes; `--timeout` changes it.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 
+const NOTHING_WRITTEN: &str = "nothing was written";
+
 /// Write data: put, delete, append, incr, cas, txn, lease, or import a file
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Read and write"), add = facts::asks_cluster())]
@@ -60,8 +63,8 @@ Examples:
   seq 1000 | sed 's/.*/put key-& &/' | raftctl submit -      run many commands
 
 A file of data is CSV, JSON, JSON Lines, a .env file, or the output of `scan`. Every row is checked before the first write,
-and an interrupted import can be repeated. An import prints its revisions, and how to undo it. Leases and TTLs are not
-copied. See docs/develop/import-and-export.md.
+and an interrupted import can be repeated. An import prints its revisions, and how to undo it. A column `ttl_ms` gives keys
+a TTL. See docs/develop/import-and-export.md.
 
 CSV may be separated by commas, semicolons, tabs or vertical bars. Blanks around a value are kept, unless the header has
 them too. A first column without a name is called `index`. JSON strings lose their quotes, and other values are stored as
@@ -70,7 +73,8 @@ bytes for each row in TMPDIR, and data from a pipe is copied there first.
 
 In a file of commands, each line contains the words that follow `submit`, with quotes and # for comments. Text in single
 quotes is literal. In double quotes, only \\\" and \\\\ are escapes. Nothing is expanded, not even $'…'.
-Put JSON in single quotes, or it loses its double quotes. Lines that affect the same key are applied in order.")]
+Put JSON in single quotes. Lines that affect the same key are applied in order. A regular file is checked before the first
+write, except with --keep-going. Lines from a pipe run as they arrive.")]
 pub struct Args {
     #[command(subcommand)]
     pub operation: Option<Operation>,
@@ -226,9 +230,20 @@ fn submit_file(context: &Context, arguments: &LinesArgs) -> Result<Exit, Failure
             if commands.is_empty && !commands.is_terminal {
                 warn_of_empty_input(context, &name);
             }
-            lines::run(context, arguments, commands)
+            lines::run(context, arguments, &name, commands)
         }
     }
+}
+
+/// Takes the size and the line of the largest value in a file, and the cluster's `limits.max_value_size`.
+fn check_value_size(name: &str, (size_bytes, line): (u64, u64), limit_bytes: u64) -> Result<(), Failure> {
+    if size_bytes <= limit_bytes {
+        return Ok(());
+    }
+    let raise = raftctl("config set").with("limits.max_value_size=4MiB");
+    Err(Failure::new(Code::TooLarge, format!("the value in line {line} of {name} is too large"))
+        .cause(format!("it has {size_bytes} bytes, and the cluster's limit is {}", size_text(limit_bytes)))
+        .fix(("split the value, or raise the limit to at most 4 MiB: ", raise)))
 }
 
 /// A command that fails at the start of a pipe leaves no other trace in the input.

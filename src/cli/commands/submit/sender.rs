@@ -205,7 +205,7 @@ impl Window {
         let Unfinished { line, write, .. } = self.remove(completion.token);
         let result = match completion.result.and_then(|reply| write.request.reply_kind().read(reply)) {
             Ok(reply) => match reply.result {
-                Ok(_) => WriteResult::Applied(reply.at),
+                Ok(done) => write.confirm(&done).map_or_else(WriteResult::Failed, |()| WriteResult::Applied(reply.at)),
                 Err(why) => WriteResult::Failed(write.failure(why, false)),
             },
             Err(error @ ClientError::Unknown(_)) => WriteResult::Unknown(remote::failure("the write", &error)),

@@ -13,6 +13,7 @@ use raftctl_raft::Index;
 use raftctl_recovery::earlier_state::ProgramUse;
 
 use self::export::Export;
+use self::ttls::Ttls;
 use super::earlier::revision_in_memory;
 use super::{is_document_typed, send};
 use crate::Context;
@@ -23,6 +24,7 @@ use crate::connection::{remote, store};
 use crate::terminal::output::object;
 
 mod export;
+mod ttls;
 
 /// List keys and values
 #[derive(Clone, Debug, clap::Args)]
@@ -118,6 +120,7 @@ pub async fn print_pages(context: &Context, arguments: &Args, client: &mut Clien
     let mut left = arguments.limit.unwrap_or(u64::MAX);
     let mut after = None;
     let mut export = Export::new(context, arguments);
+    let mut ttls = Ttls::new(context, arguments);
     while left > 0 {
         let is_first_page = after.is_none();
         let limit = u32::try_from(left.min(u64::from(PAGE_ITEMS))).expect("a page is small");
@@ -132,11 +135,12 @@ pub async fn print_pages(context: &Context, arguments: &Args, client: &mut Clien
         if export.is_for_import() {
             match leases_of(context, arguments, client, &items, reply.at).await? {
                 Some(found) => leases = found,
-                None => export.has_unknown_leases = true,
+                None => export.has_unknown_ttls = true,
             }
         }
         for item in &items {
-            export.print(item, leases.get(&item.key).copied().unwrap_or(LeaseId::NONE))?;
+            let lease = leases.get(&item.key).copied().unwrap_or(LeaseId::NONE);
+            export.print(item, lease, ttls.of(client, &item.key, lease, reply.at).await?)?;
         }
         match items.last() {
             Some(last) if more => after = Some(last.key.clone()),
@@ -248,6 +252,7 @@ async fn print_range(context: &Context, arguments: &Args, client: &mut Client) -
     let (mut skip, wanted) = (0, arguments.limit.unwrap_or(u64::MAX));
     let mut export = Export::new(context, arguments);
     let timeout = context.timeout_or(remote::REQUEST_TIMEOUT);
+    let mut ttls = Ttls::new(context, arguments);
     while skip < wanted {
         query.limit = arguments.limit.map_or(0, |limit| limit - skip);
         let part = StoreQuery::Range { query: query.clone(), skip };
@@ -266,7 +271,8 @@ async fn print_range(context: &Context, arguments: &Args, client: &mut Client) -
             export.progress.set_total(range.count.min(wanted));
         }
         for entry in &range.entries {
-            export.print(&values::item_of(entry), entry.lease())?;
+            let lease = if export.is_for_import() { entry.lease() } else { LeaseId::NONE };
+            export.print(&values::item_of(entry), lease, ttls.of(client, entry.key(), lease, reply.at).await?)?;
         }
         skip += range.entries.len() as u64;
         if !range.more || range.entries.is_empty() {
@@ -305,7 +311,8 @@ pub fn print_earlier(context: &Context, arguments: &Args, moment: Target) -> Res
             if skip >= arguments.limit.unwrap_or(u64::MAX) {
                 return export.finish();
             }
-            export.print(&values::item_of(entry), entry.lease())?;
+            let granted = loaded.image.map().leases().lease(entry.lease());
+            export.print(&values::item_of(entry), entry.lease(), granted.map(|lease| lease.ttl_ms))?;
             skip += 1;
         }
         if !range.more || range.entries.is_empty() {

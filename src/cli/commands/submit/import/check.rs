@@ -1,8 +1,6 @@
 //! Reads all rows once before the first write, so that a mistake in a file changes nothing.
 
 use raftctl_cluster::quoting::quoted;
-use raftctl_cluster::spec::size_text;
-use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::text::printable;
 use raftctl_kv::api::KEY_SIZE_MAX;
@@ -29,7 +27,7 @@ pub struct Checked {
     /// Whether the identity is limited to prefixes.
     pub is_limited: bool,
     /// The size of the largest value, and its line.
-    largest_value: (u64, u64),
+    pub largest_value: (u64, u64),
 }
 
 /// `prefixes` are those to which the identity is limited, if it is. `is_cancelled` ends the check early.
@@ -45,7 +43,11 @@ pub fn check(
     let mut first_rows = Vec::new();
     let mut scope = Scope::default();
     let mut largest_value = (0, 0);
-    let read = data.read(&|offset| progress.set_done(offset), &mut |row| {
+    let proceed = |offset| {
+        progress.set_done(offset);
+        !is_cancelled()
+    };
+    let read = data.read(&proceed, &mut |row| {
         if row.key.len() > KEY_SIZE_MAX {
             let cause = format!("the key has {} bytes, and the limit is {KEY_SIZE_MAX}", row.key.len());
             return Err(ReadError::invalid(row.line, cause));
@@ -55,7 +57,7 @@ pub fn check(
             Some(prefixes) => Some(outside_prefixes(data, &row, &prefixes.to_vec())),
             None => seen.add(&row.key, row.line).err().map(|error| cannot_sort(&error)),
         };
-        if failure.is_some() || is_cancelled() {
+        if failure.is_some() {
             return Err(ReadError::Cancelled);
         }
         row_count += 1;
@@ -71,10 +73,11 @@ pub fn check(
     if let Some(failure) = failure {
         return Err(failure);
     }
-    let reading = read.map_err(|error| data.failure(error))?;
-    let duplicates = seen.into_duplicates().map_err(|error| cannot_sort(&error))?;
+    let unless_cancelled = |failure| if is_cancelled() { data.failure(ReadError::Cancelled) } else { failure };
+    let reading = read.map_err(|error| unless_cancelled(data.failure(error)))?;
+    let duplicates = seen.into_duplicates(is_cancelled).map_err(|error| unless_cancelled(cannot_sort(&error)))?;
     if let Some(first) = duplicates.first.filter(|_| !data.arguments.last_wins) {
-        return Err(repeated_key(data, &reading, first, duplicates.count));
+        return Err(repeated_key(data, &reading, first, duplicates.count, &proceed));
     }
     Ok(Checked {
         reading,
@@ -85,20 +88,6 @@ pub fn check(
         is_limited: prefixes.is_some(),
         largest_value,
     })
-}
-
-impl Checked {
-    /// `limit_bytes` is the cluster's `limits.max_value_size`.
-    pub fn check_value_sizes(&self, data: &DataFile, limit_bytes: u64) -> Result<(), Failure> {
-        let (size_bytes, line) = self.largest_value;
-        if size_bytes <= limit_bytes {
-            return Ok(());
-        }
-        let raise = raftctl("config set").with("limits.max_value_size=4MiB");
-        Err(Failure::new(Code::TooLarge, format!("the value in line {line} of {} is too large", data.name))
-            .cause(format!("it has {size_bytes} bytes, and the cluster's limit is {}", size_text(limit_bytes)))
-            .fix(("split the value, or raise the limit to at most 4 MiB: ", raise)))
-    }
 }
 
 fn outside_prefixes(data: &DataFile, row: &Row, prefixes: &[String]) -> Failure {
@@ -115,10 +104,16 @@ fn cannot_sort(error: &std::io::Error) -> Failure {
         .fix("set TMPDIR to a directory with 24 bytes of space for each row")
 }
 
-fn repeated_key(data: &DataFile, reading: &Reading, duplicate: Duplicate, count: u64) -> Failure {
+fn repeated_key(
+    data: &DataFile,
+    reading: &Reading,
+    duplicate: Duplicate,
+    count: u64,
+    proceed: &dyn Fn(u64) -> bool,
+) -> Failure {
     // Only the hash was kept, so the key is read again.
     let mut key = None;
-    let _cancelled = data.read(&|_| {}, &mut |row| {
+    let _cancelled = data.read(proceed, &mut |row| {
         key = duplicate.has_key(&row.key).then(|| format!(" `{}`", printable(&row.key, true)));
         if key.is_some() { Err(ReadError::Cancelled) } else { Ok(()) }
     });

@@ -1,5 +1,6 @@
 //! Reads tables as spreadsheets and people save them, and makes a row of each record.
 
+use std::collections::BTreeSet;
 use std::io::BufRead;
 
 use raftctl_inspect::text::printable;
@@ -7,12 +8,18 @@ use raftctl_inspect::text::printable;
 use super::csv_export::ExportColumns;
 use super::csv_records::{Record, Records};
 use super::csv_sample::Sample;
-use super::rows::{Columns, NamedColumns, ReadError, Reading, Row, Sink};
+use super::not_data;
+use super::rows::{Columns, NamedColumns, ReadError, Reading, Row, Sink, ttl_in};
 use crate::text::csv::{looks_escaped, looks_truncated};
+use crate::text::export_format::TTL;
 use crate::text::words::counted;
 
 /// A byte order mark that was read in the wrong encoding.
 const MARK_AS_LATIN_1: &str = "ï»¿";
+
+/// What spreadsheets write before the sums of a table.
+const TOTAL_LABELS: [&str; 8] =
+    ["total", "totals", "grand total", "subtotal", "sum", "summe", "gesamt", "gesamtergebnis"];
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Options<'a> {
@@ -29,6 +36,7 @@ struct Layout {
     key: usize,
     /// None if the value is the whole row.
     value: Option<usize>,
+    ttl: Option<usize>,
     /// None unless `scan` has written the file.
     export: Option<ExportColumns>,
 }
@@ -40,6 +48,7 @@ pub fn read<R: BufRead>(
     sink: &mut Sink<'_>,
 ) -> Result<Reading, ReadError> {
     let sample = Sample::of(open, options.delimiter, options.columns)?;
+    sample.first().check_width()?;
     refuse_misread_export(&sample, options)?;
     let columns = if options.has_no_header { None } else { sample.columns(options.columns)? };
     let layout = match &columns {
@@ -59,7 +68,11 @@ pub fn read<R: BufRead>(
     if columns.is_none() && !options.has_no_header {
         reading.warn(sample.first().line, "this is taken for a row, not for a header; --no-header confirms that");
     }
+    let names: Vec<&str> = layout.names.iter().map(String::as_str).collect();
+    let may_refuse = not_data::may_refuse(&names) && !not_data::stores_whole_rows(options.columns, &names);
+    let (mut row_count, mut total_line) = (0_u64, None);
     while let Some(record) = records.read()? {
+        record.check_width()?;
         if record.filled_count() == 0 {
             continue;
         }
@@ -70,6 +83,12 @@ pub fn read<R: BufRead>(
         if record.fields.iter().any(|field| looks_truncated(field)) {
             reading.warn(record.line, "a cell is exactly as long as a spreadsheet allows, so its end may be cut off");
         }
+        if may_refuse {
+            let fields: Vec<_> = names.iter().copied().zip(record.fields.iter().map(String::as_str)).collect();
+            not_data::refuse(record.line, &fields, options.columns)?;
+        }
+        row_count += 1;
+        total_line = Some(record.line).filter(|_| row_count > 1 && layout.is_total(&record));
         let has_quotes = record.has_quotes;
         let row = layout.row_of(record)?;
         if layout.export.is_none() {
@@ -77,7 +96,8 @@ pub fn read<R: BufRead>(
         }
         sink(row)?;
     }
-    Ok(reading)
+    let cause = "the last row looks like the total of a spreadsheet; remove it, or move it up if it is a key";
+    total_line.map_or(Ok(reading), |line| Err(ReadError::invalid(line, cause)))
 }
 
 /// Such an import would overwrite the exported keys with something other than their values.
@@ -109,8 +129,8 @@ fn preview(text: &str) -> String {
 impl Layout {
     fn with_header(header: &Record, columns: &Columns) -> Result<Layout, ReadError> {
         let names: Vec<String> = header.fields.iter().map(|name| name.trim().to_owned()).collect();
-        let mut named = names.iter().enumerate().filter(|(_, name)| !name.is_empty());
-        if let Some((_, name)) = named.find(|(at, name)| names[..*at].contains(name)) {
+        let mut seen = BTreeSet::new();
+        if let Some(name) = names.iter().find(|name| !name.is_empty() && !seen.insert(name.as_str())) {
             return Err(ReadError::invalid(header.line, format!("two columns are called `{}`", preview(name))));
         }
         let layout = Layout { export: ExportColumns::in_header(header), ..Layout::of(names, true, columns) };
@@ -138,7 +158,9 @@ impl Layout {
         let others: Vec<usize> = (0..names.len()).filter(|at| *at != key && !names[*at].is_empty()).collect();
         let only_other = others.first().copied().filter(|_| others.len() == 1);
         let value = columns.value.as_ref().and_then(position).or(only_other);
-        Layout { names, has_header, key, value, export: None }
+        let is_ttl = |at: &usize| names[*at].replace(' ', "_").eq_ignore_ascii_case(TTL);
+        let ttl = others.into_iter().find(is_ttl).filter(|at| value.is_some_and(|value| value != *at));
+        Layout { names, has_header, key, value, ttl, export: None }
     }
 
     fn reading(&self, sample: &Sample) -> Reading {
@@ -151,7 +173,8 @@ impl Layout {
         };
         reading.columns = Some(Columns { key: names[self.key].clone(), value: self.value.map(|at| names[at].clone()) });
         for (at, name) in names.iter().enumerate() {
-            let is_read = at == self.key || self.export.is_some_and(|export| export.contains(at));
+            let is_read =
+                at == self.key || Some(at) == self.ttl || self.export.is_some_and(|export| export.contains(at));
             if self.value.is_some_and(|value| at != value) && !is_read && !name.is_empty() {
                 reading.ignore(name);
             }
@@ -183,6 +206,14 @@ impl Layout {
         doubts.into_iter().filter_map(|(applies, doubt)| applies.then_some(doubt))
     }
 
+    /// A key such as `total` in lower case comes from a program, not from a spreadsheet.
+    fn is_total(&self, record: &Record) -> bool {
+        let label = record.fields.get(self.key).map_or("", |key| key.trim().trim_end_matches(':'));
+        self.export.is_none_or(|export| export.is_added(&record.fields))
+            && label.starts_with(char::is_uppercase)
+            && TOTAL_LABELS.iter().any(|total| label.eq_ignore_ascii_case(total))
+    }
+
     /// Files that were joined repeat their header.
     fn is_header(&self, record: &Record) -> bool {
         self.has_header && self.names == record.fields
@@ -211,15 +242,16 @@ impl Layout {
         if fields[self.key].trim().is_empty() {
             return Err(ReadError::invalid(line, "the key is empty"));
         }
+        let ttl = ttl_in(line, self.ttl.map_or("", |at| &fields[at]))?;
         if let Some((export, value)) = self.export.zip(self.value) {
-            return export.row(line, &fields, self.key, value);
+            return Ok(Row { ttl, ..export.row(line, &fields, self.key, value)? });
         }
         let value = match self.value {
             Some(at) if at == self.key => fields[at].clone(),
             Some(at) => std::mem::take(&mut fields[at]),
             None => as_json(&self.names, &fields),
         };
-        Ok(Row::new(line, fields.swap_remove(self.key), value))
+        Ok(Row { ttl, ..Row::new(line, fields.swap_remove(self.key), value) })
     }
 }
 
@@ -346,6 +378,27 @@ mod tests {
             ("key,raftctl_encoding\na,text\n", "unsupported: this output of `scan -o csv` has no column `value`"),
         ] {
             assert!(rows(text).starts_with(wanted), "{text:?}: {}", rows(text));
+        }
+    }
+
+    #[test]
+    fn a_row_is_imported_by_its_meaning_or_refused() {
+        for (text, wanted) in [
+            ("op,key,value\nput,a,1\nINCR,b,5\n", "operation in line 3"),
+            ("key,value,Action\na,,delete\n", "operation in line 2"),
+            ("op,key,value\nput,a,1\n,b,2\n", "2 a=1 | 3 b=2"),
+            ("key,value,action\na,1,review\n", "2 a=1"),
+            ("id,user,action\n1,ann,delete\n", r#"2 1={"id":"1","user":"ann","action":"delete"}"#),
+            ("key,value,ttl_ms\na,1,5000\nb,2,\n", "2 a=1 for 5s | 3 b=2"),
+            ("key,value,ttl_ms\na,1,5\n", "invalid line 2: `ttl_ms` must be between"),
+            ("key,value\na,1\nb,2\nTotal,3\n,\n", "invalid line 4: the last row looks like the total"),
+            ("key,value,raftctl_encoding\na,1,text\nTotal,1,\n", "invalid line 3: the last row"),
+            ("key,value,raftctl_encoding\na,1,text\nTotal,1,text\n", "2 a=1 | 3 Total=1"),
+            ("key,value\na,1\nTotal,3\ntotal,4\n", "2 a=1 | 3 Total=3 | 4 total=4"),
+            (&format!("id{}\n", ",a".repeat(20_000)), "invalid line 1: the row has more than 16384 columns"),
+            (&format!("key\tvalue\na\t{}\n", ",".repeat(20_000)), "2 a=,,"),
+        ] {
+            assert!(rows(text).starts_with(wanted), "{text:.80}: {:.80}", rows(text));
         }
     }
 

@@ -26,6 +26,11 @@ impl ExportColumns {
         column == self.encoding || Some(column) == self.lease
     }
 
+    /// Whether a person has added the row.
+    pub fn is_added(self, fields: &[String]) -> bool {
+        fields.get(self.encoding).is_none_or(|encoding| encoding.trim().is_empty())
+    }
+
     pub fn marks_failure(self, fields: &[String]) -> bool {
         fields[self.encoding].trim() == INCOMPLETE
     }
@@ -74,12 +79,12 @@ mod tests {
             let mut file = tempfile::tempfile().unwrap();
             writeln!(file, "{}", csv_header(true)).unwrap();
             for (key, value) in &pairs {
-                writeln!(file, "{}", csv_row(key, Some(value), "", wants_base64)).unwrap();
+                writeln!(file, "{}", csv_row(key, Some(value), "", None, wants_base64)).unwrap();
             }
             let arguments = DataArgs::default();
             let data = DataFile { name: String::new(), file, format: InputFormat::Csv, is_format_named: false, arguments, json_shape: std::sync::OnceLock::new() };
             let mut imported = Vec::new();
-            let reading = data.read(&|_| {}, &mut |row| {
+            let reading = data.read(&|_| true, &mut |row| {
                 imported.push((row.key, row.value));
                 Ok(())
             }).unwrap();

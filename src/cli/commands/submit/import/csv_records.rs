@@ -7,15 +7,26 @@ use std::io::BufRead;
 
 use super::rows::{Lines, ROW_BYTES_MAX, ReadError, without_end, without_mark};
 
+/// Maximum number of columns, as in Excel.
+pub const COLUMNS_MAX: usize = 16_384;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
     /// The line in which the record begins.
     pub line: u64,
+    /// Ends with the first field beyond `COLUMNS_MAX`. That is no error yet, because the delimiter may be a guess.
     pub fields: Vec<String>,
     pub has_quotes: bool,
 }
 
 impl Record {
+    pub fn check_width(&self) -> Result<(), ReadError> {
+        match self.fields.len() > COLUMNS_MAX {
+            true => Err(ReadError::invalid(self.line, format!("the row has more than {COLUMNS_MAX} columns"))),
+            false => Ok(()),
+        }
+    }
+
     pub fn filled_count(&self) -> usize {
         self.fields.iter().filter(|field| !field.trim().is_empty()).count()
     }
@@ -43,6 +54,7 @@ impl<R: BufRead> Records<R> {
         let Some(mut text) = self.lines.read()? else { return Ok(None) };
         let mut record = Record { line: self.lines.number, fields: Vec::new(), has_quotes: false };
         let mut at = text.len() - without_mark(&text).len();
+        let mut size_bytes = 0;
         loop {
             let start = self.without_padding(&text[at..]);
             let is_quoted = start.starts_with('"');
@@ -61,7 +73,11 @@ impl<R: BufRead> Records<R> {
                     format!("column {column} goes on after its closing quote; write a quote in a value as \"\"");
                 return Err(ReadError::invalid(record.line, cause));
             }
-            if is_last {
+            size_bytes += record.fields.last().map_or(0, String::len);
+            if size_bytes > ROW_BYTES_MAX {
+                return Err(ReadError::too_long(record.line));
+            }
+            if is_last || record.fields.len() > COLUMNS_MAX {
                 return Ok(Some(record));
             }
             at += field.len() + self.delimiter.len_utf8();

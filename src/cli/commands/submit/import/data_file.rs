@@ -10,13 +10,13 @@ use std::sync::OnceLock;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use raftctl_cluster::quoting::{path_argument, quoted};
-use raftctl_diagnostic::advice::{Advice, SameCommand, same_command};
+use raftctl_diagnostic::advice::{Advice, SameCommand, raftctl, same_command};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::codec::text::TextReader;
 
 use super::json::Single;
 use super::rows::{CountedRows, NamedColumns, ReadError, Reading, Row, Sink};
-use super::{DataArgs, csv, dotenv, export, json};
+use super::{DataArgs, csv, dotenv, export, json, not_data};
 use crate::base::files;
 use crate::commands::submit::InputFormat;
 use crate::commands::submit::input::from_stdin;
@@ -39,24 +39,24 @@ pub struct DataFile {
 struct FromStart<'a> {
     file: &'a File,
     offset: u64,
-    report_offset: &'a dyn Fn(u64),
+    proceed: &'a dyn Fn(u64) -> bool,
 }
 
 impl Read for FromStart<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.file.read_at(buffer, self.offset)?;
         self.offset += count as u64;
-        (self.report_offset)(self.offset);
-        Ok(count)
+        if (self.proceed)(self.offset) { Ok(count) } else { Err(io::Error::other("the reading was cancelled")) }
     }
 }
 
 impl DataFile {
     /// Gives each row to `sink` as it is to be written: decoded, and with the prefix. Leaves out the keys of locks.
-    pub fn read(&self, report_offset: &dyn Fn(u64), sink: &mut Sink<'_>) -> Result<Reading, ReadError> {
+    /// `proceed` gets the offset after each read, and can end the reading even where the file has no rows.
+    pub fn read(&self, proceed: &dyn Fn(u64) -> bool, sink: &mut Sink<'_>) -> Result<Reading, ReadError> {
         let arguments = &self.arguments;
         let open = || {
-            let bytes = FromStart { file: &self.file, offset: 0, report_offset };
+            let bytes = FromStart { file: &self.file, offset: 0, proceed };
             Ok(BufReader::with_capacity(BUFFER_BYTES, TextReader::new(bytes)))
         };
         let prefix = arguments.prefix.as_deref().unwrap_or_default().as_encoded_bytes();
@@ -67,13 +67,15 @@ impl DataFile {
                 row.key = decoded(row.line, "key", &row.key)?;
                 row.value = decoded(row.line, "value", &row.value)?;
             }
-            if !row.lease.is_none() {
-                let is_lock = row.lease.is_holder_in(&row.key);
-                let rows = if is_lock { &mut locks } else { &mut leased };
+            let count = |rows: &mut Option<CountedRows>| {
                 rows.get_or_insert(CountedRows { count: 0, first_line: row.line }).count += 1;
-                if is_lock {
-                    return Ok(());
-                }
+            };
+            if !row.lease.is_none() && row.lease.is_holder_in(&row.key) {
+                count(&mut locks);
+                return Ok(());
+            }
+            if !row.lease.is_none() && row.ttl.is_none() {
+                count(&mut leased);
             }
             row.key.splice(..0, prefix.iter().copied());
             sink(row)
@@ -87,7 +89,8 @@ impl DataFile {
             InputFormat::Json if self.is_format_named => json::read(&open, json_options(Single::Map), sink),
             InputFormat::Json => json::read(&open, json_options(Single::Unknown), sink),
             InputFormat::Jsonl => json::read(&open, json_options(Single::Record), sink),
-            InputFormat::Env => dotenv::read(open()?, sink),
+            InputFormat::Env if self.is_format_named => dotenv::read(open()?, sink),
+            InputFormat::Env => dotenv::refuse_base64(open()?).and_then(|()| dotenv::read(open()?, sink)),
             InputFormat::Scan => export::read_table(open()?, sink),
             InputFormat::Yaml => export::read_yaml(open()?, sink),
             InputFormat::Commands => unreachable!("commands are not data"),
@@ -110,6 +113,16 @@ impl DataFile {
                     .cause(format!("line {line}: {cause}"));
                 choices.iter().map(choice).fold(failure, Failure::or_try)
             }
+            ReadError::Operation { line, cause } => {
+                Failure::new(Code::InvalidRow, format!("line {line} of {name} is an operation, not data"))
+                    .cause(cause)
+                    .fix((
+                        "run requests in JSON Lines with ",
+                        raftctl("pipe"),
+                        ", or write commands such as `incr KEY 5`",
+                    ))
+            }
+            ReadError::Listing => not_data::listing_failure(name),
             ReadError::Unsupported { cause, fix } => {
                 Failure::new(Code::InvalidRow, format!("cannot import {name}")).cause(cause).fix(fix)
             }

@@ -4,11 +4,26 @@
 
 use std::io::BufRead;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+
 use super::rows::{Lines, ROW_BYTES_MAX, ReadError, Reading, Row, Sink, without_end, without_mark};
 
 /// Whether a line begins like an assignment.
 pub fn is_assignment(line: &str) -> bool {
     assignment(line).is_some()
+}
+
+/// Refuses a text whose lines are all base64. With its padding, a key such as `YQ==` looks like an assignment.
+pub fn refuse_base64(text: impl BufRead) -> Result<(), ReadError> {
+    let mut lines = Lines::new(text);
+    while let Some(line) = lines.read()? {
+        if STANDARD.decode(without_end(&line)).is_err() {
+            return Ok(());
+        }
+    }
+    let cause = "every line is base64, as in a list of keys; export keys with `raftctl scan -o json`".to_owned();
+    Err(ReadError::Ambiguous { line: 1, cause, choices: vec![("a .env file", "--input-format env".to_owned())] })
 }
 
 pub fn read(text: impl BufRead, sink: &mut Sink<'_>) -> Result<Reading, ReadError> {

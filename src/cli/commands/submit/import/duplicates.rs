@@ -83,7 +83,7 @@ impl SeenKeys {
     }
 
     /// Merges the runs, which puts equal hashes next to each other.
-    pub fn into_duplicates(mut self) -> io::Result<Duplicates> {
+    pub fn into_duplicates(mut self, is_cancelled: &dyn Fn() -> bool) -> io::Result<Duplicates> {
         self.unsorted.sort_unstable_by_key(|entry| Reverse(numbers_of(entry)));
         let on_disk = |run: usize| Run { buffer: Vec::new(), unread: run * self.run_rows..(run + 1) * self.run_rows };
         let mut runs: Vec<Run> = (0..self.run_count).map(on_disk).collect();
@@ -95,6 +95,9 @@ impl SeenKeys {
         let mut found = Duplicates::default();
         let mut previous = None;
         while let Some(Reverse(((hash, line), number))) = heads.pop() {
+            if line.is_multiple_of(RUN_ROWS as u64) && is_cancelled() {
+                return Err(io::ErrorKind::Interrupted.into());
+            }
             heads.extend(runs[number].next(self.file.as_ref())?.map(|entry| Reverse((numbers_of(&entry), number))));
 
             if let Some((previous_hash, first_line)) = previous.replace((hash, line))
@@ -153,7 +156,7 @@ mod tests {
                     repeated.push((keys.iter().position(|other| other == key).unwrap() as u64 + 1, line));
                 }
             }
-            let found = seen.into_duplicates().unwrap();
+            let found = seen.into_duplicates(&|| false).unwrap();
             prop_assert_eq!(found.count, repeated.len() as u64);
             prop_assert_eq!(found.first.map(|first| (first.first_line, first.line)), repeated.first().copied());
         }

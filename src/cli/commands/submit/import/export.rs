@@ -5,8 +5,11 @@ use std::io::BufRead;
 use raftctl_kv::codec::text::plain_words;
 use serde::Deserialize;
 
-use super::rows::{Lines, ROW_BYTES_MAX, ReadError, Reading, Row, Sink, exported_lease, without_end, without_mark};
-use crate::text::export_format::INCOMPLETE_SCHEMA;
+use super::not_data;
+use super::rows::{
+    Lines, ROW_BYTES_MAX, ReadError, Reading, Row, Sink, exported_lease, ttl_in, without_end, without_mark,
+};
+use crate::text::export_format::ITEM_SCHEMA;
 
 /// The line with which each document of YAML begins.
 pub const YAML_SEPARATOR: &str = "---";
@@ -65,11 +68,13 @@ fn unescaped(mut text: &str) -> Option<Vec<u8>> {
 #[derive(Deserialize)]
 struct Item {
     key: String,
-    value: String,
+    value: Option<String>,
     #[serde(default)]
     base64: bool,
     #[serde(default)]
     lease: String,
+    #[serde(default)]
+    ttl_ms: u64,
 }
 
 /// Reads one document for each key. The lines of a long value are indented, so none of them is a separator.
@@ -98,19 +103,19 @@ pub fn read_yaml(text: impl BufRead, sink: &mut Sink<'_>) -> Result<Reading, Rea
 }
 
 fn row_of_document(line: u64, document: &str) -> Result<Row, ReadError> {
-    if document.strip_prefix("schema: ").is_some_and(|rest| rest.starts_with(INCOMPLETE_SCHEMA)) {
-        return Err(ReadError::incomplete());
-    }
-    if !document.starts_with("schema: raftctl.item/") {
+    let schema = document.lines().next().and_then(|first| first.strip_prefix("schema: ")).unwrap_or_default().trim();
+    not_data::refuse_schema(schema)?;
+    if schema != ITEM_SCHEMA {
         let cause = "it is YAML, but not the output of `raftctl scan -o yaml`";
         return Err(ReadError::Unsupported { cause, fix: "convert it to JSON, for example with `yq`" });
     }
-    let item: Item =
-        serde_yaml::from_str(document).map_err(|error| ReadError::invalid(line, plain_words(&error.to_string())))?;
+    let item: Item = raftctl_inspect::yaml::from_str(document)
+        .map_err(|error| ReadError::invalid(line, plain_words(&error.to_string())))?;
     Ok(Row {
         is_base64: item.base64,
         lease: exported_lease(line, &item.lease)?,
-        ..Row::new(line, item.key, item.value)
+        ttl: ttl_in(line, &item.ttl_ms.to_string())?,
+        ..Row::new(line, item.key, item.value.ok_or(ReadError::Listing)?)
     })
 }
 

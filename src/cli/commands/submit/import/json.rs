@@ -15,13 +15,17 @@ use serde::Deserializer as _;
 use serde::de::{Error as _, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
+use super::not_data;
 use super::rows::{
-    Columns, Lines, NamedColumns, ROW_BYTES_MAX, ReadError, Reading, Row, Sink, exported_lease, without_mark,
+    Columns, Lines, NamedColumns, ROW_BYTES_MAX, ReadError, Reading, Row, Sink, exported_lease, ttl_in, without_mark,
 };
-use crate::text::export_format::{INCOMPLETE_SCHEMA, LEASE};
+use crate::text::export_format::{LEASE, TTL};
 
-/// Fields that `scan -o json` and `get -o json` print beside the key and the value.
-const EXPORTED_FIELDS: [&str; 8] = ["schema", "revision", "created", "version", "base64", "found", "at", "node"];
+/// Fields that `scan -o json` prints beside the key, the value and the lease.
+const EXPORTED_FIELDS: [&str; 5] = ["schema", "revision", "created", "version", "base64"];
+
+/// Names that show what kind of object a file has.
+const KNOWN_NAMES: [&str; 7] = ["key", "value", "id", "_id", "schema", "header", "kvs"];
 
 type Fields<'a> = BTreeMap<String, &'a RawValue>;
 
@@ -113,7 +117,12 @@ fn shape_of(text: impl BufRead, single: Single) -> Result<Shape, ReadError> {
     let mut names = Vec::new();
     let parsed = parser.deserialize_map(KnownNames { place: &place, found: &mut names });
     let is_one_line = place.line() == first_line;
-    let has = |name: &str| names.contains(&name);
+    let has = |name: &str| names.iter().any(|(found, _)| found == name);
+    // With `Single::Record`, each row is checked with the columns that the user has named.
+    if single != Single::Record || parsed.is_err() {
+        let fields: Vec<_> = names.iter().map(|(name, text)| (name.as_str(), text.trim_matches('"'))).collect();
+        not_data::refuse(first_line, &fields, NamedColumns::default())?;
+    }
     // The list of keys may be longer than a row, and then the parser has stopped in it.
     if has("header") && has("kvs") {
         let filter = r#".kvs[] | {key, value: (.value // ""), lease, base64: true}"#.to_owned();
@@ -126,7 +135,9 @@ fn shape_of(text: impl BufRead, single: Single) -> Result<Shape, ReadError> {
     }
     let is_pair = has("key") && has("value");
     let is_exported = has("schema") && has("key");
-    let is_record = single == Single::Record || is_exported || is_pair && name_count == 2 || parser.end().is_err();
+    let is_put = is_pair && names.iter().any(|(name, text)| name == "op" && text == "\"put\"");
+    let is_record =
+        single == Single::Record || is_exported || is_put || is_pair && name_count == 2 || parser.end().is_err();
     if !is_record && single == Single::Unknown && (is_pair || has("id") || has("_id")) {
         let cause = "the only object could be one row, or a key for each of its names".to_owned();
         let choices = [("one row", "--input-format jsonl"), ("a key for each name", "--input-format json")];
@@ -202,7 +213,8 @@ impl<R: BufRead> Read for Placed<'_, R> {
 /// Finds the names in an object that show what kind of object it is, and counts all its names.
 struct KnownNames<'a> {
     place: &'a Place,
-    found: &'a mut Vec<&'static str>,
+    /// The names in lower case, each with its JSON. That is empty if the parser has stopped in it.
+    found: &'a mut Vec<(String, String)>,
 }
 
 struct Members {
@@ -222,14 +234,18 @@ impl<'de> Visitor<'de> for KnownNames<'_> {
         let mut name_count = 0;
         let mut has_etcd_header = false;
         while let Some(name) = members.next_key::<String>()? {
-            let mut known = ["key", "value", "id", "_id", "schema", "header", "kvs"].into_iter();
-            let new = known.find(|known| name.eq_ignore_ascii_case(known) && !found.contains(known));
-            found.extend(new);
             name_count += 1;
-            if name == "header" {
-                let header = members.next_value::<Box<RawValue>>()?;
-                let fields: Fields<'_> = serde_json::from_str(header.get()).unwrap_or_default();
-                has_etcd_header = fields.contains_key("cluster_id") && fields.contains_key("member_id");
+            let is = |other: &str| name.eq_ignore_ascii_case(other);
+            let is_known = KNOWN_NAMES.into_iter().any(is) || not_data::is_telling(&name);
+            if is_known && !found.iter().any(|(earlier, _)| is(earlier)) {
+                let at = found.len();
+                found.push((name.to_lowercase(), String::new()));
+                let value = members.next_value::<Box<RawValue>>()?;
+                if name == "header" {
+                    let fields: Fields<'_> = serde_json::from_str(value.get()).unwrap_or_default();
+                    has_etcd_header = fields.contains_key("cluster_id") && fields.contains_key("member_id");
+                }
+                value.get().clone_into(&mut found[at].1);
             } else {
                 members.next_value::<IgnoredAny>()?;
             }
@@ -285,9 +301,7 @@ impl Rows<'_, '_> {
             return Err(ReadError::invalid(line, r#"expected an object, such as {"key": "colour", "value": "green"}"#));
         }
         let fields: Fields<'_> = serde_json::from_str(record).map_err(|error| syntax_error(error, line, self.place))?;
-        if fields.get("schema").is_some_and(|schema| schema.get().trim_matches('"') == INCOMPLETE_SCHEMA) {
-            return Err(ReadError::incomplete());
-        }
+        self.refuse_other_meanings(line, &fields)?;
         if self.first.is_none() {
             self.reading.columns = Some(self.choose_columns(line, &fields)?);
             self.first = Some((line, fields.keys().cloned().collect()));
@@ -318,8 +332,11 @@ impl Rows<'_, '_> {
         let lease = fields.get(LEASE).filter(|_| is_export(&fields) || row.is_base64 || self.options.is_base64);
         let lease = lease.and_then(|lease| lease_in(line, lease));
         row.lease = lease.unwrap_or(LeaseId::NONE);
+        let ttl = fields.get(TTL).filter(|_| key != TTL && value != TTL);
+        row.ttl = ttl_in(line, ttl.map_or("", |ttl| ttl.get().trim_matches('"')))?;
         let is_known = |name: &str| {
             name == "base64"
+                || name == TTL
                 || name == LEASE && lease.is_some()
                 || EXPORTED_FIELDS.contains(&name) && is_export(&fields)
         };
@@ -327,6 +344,15 @@ impl Rows<'_, '_> {
             fields.keys().filter(|name| *name != key && *name != value && !is_known(name)).collect();
         others.into_iter().for_each(|name| self.reading.ignore(name));
         (self.sink)(row)
+    }
+
+    fn refuse_other_meanings(&self, line: u64, fields: &Fields<'_>) -> Result<(), ReadError> {
+        let names: Vec<&str> = fields.keys().map(String::as_str).collect();
+        if !not_data::may_refuse(&names) || not_data::stores_whole_rows(self.options.columns, &names) {
+            return Ok(());
+        }
+        let texts: Vec<_> = fields.iter().map(|(name, value)| (name.as_str(), value.get().trim_matches('"'))).collect();
+        not_data::refuse(line, &texts, self.options.columns)
     }
 
     /// Refuses a record with fields that would have led to other columns, had the first record had them too.
@@ -525,6 +551,25 @@ mod tests {
             assert!(rows(text).starts_with("unsupported: it is the output of `etcdctl"), "{}", rows(text));
         }
         assert_eq!(rows(r#"{"header":"Welcome"}"#), "1 header=Welcome");
+    }
+
+    #[test]
+    fn a_record_is_imported_by_its_meaning_or_refused() {
+        let put = r#"{"op":"put","key":"a","value":"1"}"#;
+        for (text, wanted) in [
+            (put, "1 a=1"),
+            (r#"{"id":1,"op":"put","key":"a","value":"1","ttl_ms":5000}"#, "1 a=1 for 5s"),
+            (&format!("{put}\n{}", r#"{"op":"cas","key":"a","value":"2","expect":null}"#), "operation in line 2"),
+            (r#"{"op":"incr","key":"a"}"#, "operation in line 1"),
+            (r#"[{"id":1,"op":"delete","prefix":"a"}]"#, "operation in line 1"),
+            (r#"{"op":"put","key":"a","value":"1","lease":"7"}"#, "operation in line 1"),
+            (r#"{"then":[{"op":"delete","key":"a"}]}"#, "unsupported: it is a transaction"),
+            (r#"{"schema":"raftctl.log-state/v1","items":[]}"#, "unsupported: it is an output of raftctl"),
+            (r#"{"at":5,"items":[],"more":false}"#, "unsupported: it is an output of raftctl"),
+            (r#"{"schema":"public","op":"Ann"}"#, "1 schema=public | 1 op=Ann"),
+        ] {
+            assert!(rows(text).starts_with(wanted), "{text}: {}", rows(text));
+        }
     }
 
     #[test]

@@ -15,9 +15,10 @@ use raftctl_transport::identity::Holder;
 
 use self::check::Checked;
 pub(super) use self::data_file::DataFile;
+pub(super) use self::not_data::listing_failure;
 use self::puts::{Outcome, Puts};
 use self::rows::{Columns, CountedRows, Reading, Row};
-use super::{InputFormat, LinesArgs, sender, warn_of_empty_input};
+use super::{InputFormat, LinesArgs, NOTHING_WRITTEN, check_value_size, sender, warn_of_empty_input};
 use crate::Context;
 use crate::connection::requests::write::settle::Ticket;
 use crate::connection::{members, own_rights, remote};
@@ -36,11 +37,10 @@ pub(super) mod dotenv;
 mod duplicates;
 pub(super) mod export;
 mod json;
+mod not_data;
 mod puts;
 mod rows;
 mod undo;
-
-const NOTHING_WRITTEN: &str = "nothing was written";
 
 /// How the rows of a file become keys and values.
 #[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args)]
@@ -175,7 +175,7 @@ impl ClusterLimits {
         checked: &Checked,
         interrupt: &Interrupt,
     ) -> Result<(), Failure> {
-        checked.check_value_sizes(data, self.value_bytes)?;
+        check_value_size(&data.name, checked.largest_value, self.value_bytes)?;
         let is_restricted = |own: &&Holder| own.rights.limit().is_some() || !own.rights.role.may(Right::Write);
         let declared = self.own.as_ref().filter(is_restricted);
         if declared.is_some() && declared != own_rights::in_certificate(context).as_ref() {
@@ -221,7 +221,7 @@ fn print_reading(context: &Context, data: &DataFile, reading: &Reading) {
         printer.alert(format_args!("line {line}: {warning}"));
     }
     for (rows, consequence) in [
-        (reading.leased, "with a lease or TTL will be permanent, because leases are not copied"),
+        (reading.leased, "with a lease will be permanent, because the file has no `ttl_ms` for them"),
         (reading.locks, "of locks or elections will be left out, because a copy would block them for ever"),
     ] {
         if let Some(CountedRows { count, first_line }) = rows {
@@ -319,6 +319,8 @@ fn unfinished(data: &DataFile, checked: &Checked, outcome: Outcome, ticket: Tick
             (format!("{writes} can still be applied, so first run: "), ticket.command(), format!("\nthen {REPEAT}"));
         return Some(failure.fix(fix).exit(exit));
     }
+    // Unlike a file of commands, an import may be repeated, so only this code would mislead.
+    let failure = if failure.exit == Exit::Usage && outcome.written > 0 { failure.exit(Exit::Failed) } else { failure };
     let fix: Advice = match failure.fix.clone() {
         Some(fix) => (fix, format!("\nthen {REPEAT}")).into(),
         None => REPEAT.into(),

@@ -44,7 +44,7 @@ pub fn read_in_background(data: Arc<DataFile>) -> Result<mpsc::Receiver<Result<V
     threads::start(move || {
         let mut batch = Vec::new();
         let mut batch_bytes = 0;
-        let read = data.read(&|_| {}, &mut |row| {
+        let read = data.read(&|_| true, &mut |row| {
             batch_bytes += row.key.len() + row.value.len();
             batch.push(row);
             if batch.len() < BATCH_ROWS_MAX && batch_bytes < BATCH_BYTES_MAX {
@@ -95,8 +95,8 @@ impl Producer for Puts<'_> {
     }
 
     fn next_write(&mut self) -> Option<(u64, Write)> {
-        let Row { line, key, value, .. } = self.unsent.pop_front()?;
-        Some((line, Write::one("put", Command { key, operation: Operation::Put { value } })))
+        let Row { line, key, value, ttl, .. } = self.unsent.pop_front()?;
+        Some((line, Write::leased("put", Command { key, operation: Operation::Put { value } }, ttl)))
     }
 
     fn record(&mut self, line: u64, result: WriteResult) {

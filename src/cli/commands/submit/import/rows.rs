@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead, Read as _};
+use std::time::Duration;
 
 use raftctl_kv::codec::text::{self, TextError};
 use raftctl_kv::state_machine::LeaseId;
 
+use crate::base::arguments;
 use crate::connection::store;
-use crate::text::export_format::INCOMPLETE_CAUSE;
+use crate::text::export_format::{INCOMPLETE_CAUSE, TTL};
 
 /// Maximum size of one row in a file. Escapes can make a value of the largest size six times as long.
 pub const ROW_BYTES_MAX: usize = 32 * 1024 * 1024;
@@ -26,11 +28,12 @@ pub struct Row {
     pub is_base64: bool,
     /// The lease that the key had when it was exported.
     pub lease: LeaseId,
+    pub ttl: Option<Duration>,
 }
 
 impl Row {
     pub fn new(line: u64, key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>) -> Row {
-        Row { line, key: key.into(), value: value.into(), is_base64: false, lease: LeaseId::NONE }
+        Row { line, key: key.into(), value: value.into(), is_base64: false, lease: LeaseId::NONE, ttl: None }
     }
 }
 
@@ -40,6 +43,23 @@ pub fn exported_lease(line: u64, text: &str) -> Result<LeaseId, ReadError> {
         return Ok(LeaseId::NONE);
     }
     store::lease_id(text).map_err(|why| ReadError::invalid(line, format!("the lease is invalid: {why}")))
+}
+
+/// The TTL in the column `ttl_ms`. None for a permanent key.
+pub fn ttl_in(line: u64, text: &str) -> Result<Option<Duration>, ReadError> {
+    let invalid = |why: &str| ReadError::invalid(line, format!("`{TTL}` {why}"));
+    match text.trim() {
+        "" | "0" | "null" => Ok(None),
+        text => {
+            // pandas writes `5000.0` in a column that has empty cells.
+            let millis: u64 = text
+                .strip_suffix(".0")
+                .unwrap_or(text)
+                .parse()
+                .map_err(|_| invalid("must be a whole number of milliseconds"))?;
+            arguments::ttl(&format!("{millis}ms")).map(Some).map_err(|why| invalid(&why))
+        }
+    }
 }
 
 /// Takes the rows of a file, in order. An error ends the reading.
@@ -59,6 +79,13 @@ pub enum ReadError {
         cause: String,
         choices: Vec<(&'static str, String)>,
     },
+    /// A row asks for something else than a put.
+    Operation {
+        line: u64,
+        cause: String,
+    },
+    /// raftctl has printed the file, but not for an import.
+    Listing,
     /// The file must be converted, or exported again.
     Unsupported {
         cause: &'static str,
@@ -105,7 +132,7 @@ pub struct Reading {
     pub ignored: BTreeSet<String>,
     /// Reasons why the values may not be those that the user expects, each with the first line that it concerns.
     pub warnings: BTreeMap<&'static str, u64>,
-    /// Keys that lose their lease.
+    /// Keys that had a lease, and whose TTL the file does not have.
     pub leased: Option<CountedRows>,
     /// Keys of locks and elections, which are not imported.
     pub locks: Option<CountedRows>,
@@ -224,7 +251,8 @@ pub fn found_by(read: impl FnOnce(&mut Sink<'_>) -> Result<Reading, ReadError>) 
     let result = read(&mut |row| {
         let mark = if row.is_base64 { " (base64)" } else { "" };
         let [key, value] = [&row.key, &row.value].map(|bytes| String::from_utf8_lossy(bytes));
-        rows.push(format!("{} {key}={value}{mark}", row.line));
+        let ttl = row.ttl.map_or_else(String::new, |ttl| format!(" for {ttl:?}"));
+        rows.push(format!("{} {key}={value}{mark}{ttl}", row.line));
         Ok(())
     });
     match result {
@@ -237,6 +265,8 @@ pub fn found_by(read: impl FnOnce(&mut Sink<'_>) -> Result<Reading, ReadError>) 
         Err(ReadError::Unsupported { cause, .. } | ReadError::NeedsFilter { cause, .. }) => {
             format!("unsupported: {cause}")
         }
+        Err(ReadError::Operation { line, .. }) => format!("operation in line {line}"),
+        Err(ReadError::Listing) => "unsupported: it is an output of raftctl".to_owned(),
         Err(ReadError::Unreadable(error)) => format!("unreadable: {error}"),
         Err(ReadError::Cancelled) => "cancelled".to_owned(),
     }

@@ -1,8 +1,9 @@
 //! Prints the keys that a scan finds, in the format that the user has chosen.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use raftctl_cluster::quoting::quoted;
+use raftctl_cluster::spec::duration_text;
 use raftctl_diagnostic::{Exit, Failure};
 use raftctl_inspect::text;
 use raftctl_kv::api::Item;
@@ -11,11 +12,12 @@ use raftctl_kv::state_machine::LeaseId;
 
 use super::Args;
 use crate::Context;
-use crate::base::arguments::OutputFormat;
+use crate::base::arguments::{OutputFormat, TTL_MAX, TTL_MIN};
 use crate::connection::store;
 use crate::terminal::output::{Printer, object, printable};
 use crate::terminal::progress::Progress;
-use crate::text::export_format::{self, INCOMPLETE_CAUSE, INCOMPLETE_COMMENT, INCOMPLETE_SCHEMA};
+use crate::terminal::values::millis;
+use crate::text::export_format::{self, INCOMPLETE_CAUSE, INCOMPLETE_COMMENT, INCOMPLETE_SCHEMA, ITEM_SCHEMA};
 use crate::text::words::{counted_in_groups, took};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -32,6 +34,8 @@ struct Document {
     item: ItemView,
     #[serde(skip_serializing_if = "Option::is_none")]
     lease: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ttl_ms: Option<u64>,
 }
 
 /// The output of one scan. If it is dropped before `finish`, its last line says that it is incomplete.
@@ -43,8 +47,8 @@ pub(super) struct Export<'a> {
     pub progress: Progress,
     began: Instant,
     pub key_count: u64,
-    leased_count: u64,
-    pub has_unknown_leases: bool,
+    /// Whether a key may have a TTL that the output lacks.
+    pub has_unknown_ttls: bool,
     is_finished: bool,
 }
 
@@ -69,8 +73,7 @@ impl<'a> Export<'a> {
             progress,
             began: Instant::now(),
             key_count: 0,
-            leased_count: 0,
-            has_unknown_leases: false,
+            has_unknown_ttls: false,
             is_finished: false,
         }
     }
@@ -80,18 +83,20 @@ impl<'a> Export<'a> {
         self.format != Format::Table && !self.arguments.keys_only
     }
 
-    pub fn print(&mut self, item: &Item, lease: LeaseId) -> Result<(), Failure> {
+    pub fn print(&mut self, item: &Item, lease: LeaseId, ttl_ms: Option<u64>) -> Result<(), Failure> {
         self.begin()?;
         let Args { keys_only, base64, .. } = *self.arguments;
         let lease_text = (self.is_for_import() && !lease.is_none()).then(|| store::lease_text(lease));
         self.key_count += 1;
-        self.leased_count += u64::from(lease_text.is_some());
+        let ttl =
+            ttl_ms.filter(|_| lease_text.is_some()).map(|ttl_ms| Duration::from_millis(ttl_ms).clamp(TTL_MIN, TTL_MAX));
+        self.has_unknown_ttls |= lease_text.is_some() && ttl.is_none() && !lease.is_holder_in(&item.key);
         self.progress.set_done(self.key_count);
         match self.format {
             Format::Table => self.print_table_line(item),
             Format::Documents => {
                 let item = ItemView::of(item, !keys_only, base64);
-                self.printer.item("raftctl.item/v1", &Document { item, lease: lease_text })
+                self.printer.item(ITEM_SCHEMA, &Document { item, lease: lease_text, ttl_ms: ttl.map(millis) })
             }
             Format::Csv => {
                 let value = (!keys_only).then_some(&item.value[..]);
@@ -99,11 +104,12 @@ impl<'a> Export<'a> {
                     &item.key,
                     value,
                     &lease_text.unwrap_or_default(),
+                    ttl.map(millis),
                     base64,
                 ))
             }
             Format::Puts if lease.is_holder_in(&item.key) => Ok(()),
-            Format::Puts => self.printer.line(put_line(item, base64)),
+            Format::Puts => self.printer.line(put_line(item, ttl, base64)),
         }
     }
 
@@ -136,15 +142,8 @@ impl<'a> Export<'a> {
             let keys = counted_in_groups(self.key_count, "key");
             self.printer.message(format_args!("Exported {keys}{}.", took(self.began.elapsed())));
         }
-        // The other formats record each lease, so their import warns.
-        if self.format == Format::Puts && self.leased_count > 0 {
-            let keys = counted_in_groups(self.leased_count, "key");
-            self.printer.alert(format_args!(
-                "found {keys} with a lease or TTL; those of locks are left out, and the commands make all others permanent"
-            ));
-        }
-        if self.has_unknown_leases {
-            self.printer.alert("the cluster did not say which keys have leases; an import would make them permanent");
+        if self.has_unknown_ttls {
+            self.printer.alert("the cluster did not tell the TTLs of some keys; an import would make them permanent");
         }
         Ok(Exit::Done)
     }
@@ -167,15 +166,16 @@ impl Drop for Export<'_> {
 }
 
 /// The line with which `submit -` writes an item again, byte for byte.
-fn put_line(item: &Item, base64: bool) -> String {
+fn put_line(item: &Item, ttl: Option<Duration>, base64: bool) -> String {
+    let ttl = ttl.map_or_else(String::new, |ttl| format!("--ttl {} ", duration_text(ttl)));
     let (texts, base64) = values::as_text(&[&item.key, &item.value], base64);
     let is_line = |text: &String| text.chars().all(text::is_plain);
     if base64 || !texts.iter().all(is_line) {
         let encoded = [&item.key, &item.value].map(|bytes| quoted(&values::encode_base64(bytes)));
-        return format!("put --base64 {}", encoded.join(" "));
+        return format!("put {ttl}--base64 {}", encoded.join(" "));
     }
     let end_of_options = if texts.iter().any(|text| text.starts_with('-')) { "-- " } else { "" };
-    format!("put {end_of_options}{} {}", quoted(&texts[0]), quoted(&texts[1]))
+    format!("put {ttl}{end_of_options}{} {}", quoted(&texts[0]), quoted(&texts[1]))
 }
 
 #[cfg(test)]
@@ -194,11 +194,11 @@ mod tests {
 
     #[test]
     fn only_items_that_need_it_are_quoted_or_encoded() {
-        assert_eq!(put_line(&item(b"user:1", b"green"), false), "put user:1 green");
-        assert_eq!(put_line(&item(b"a b", b"it's"), false), r"put 'a b' 'it'\''s'");
-        assert_eq!(put_line(&item(b"-k", b""), false), "put -- -k ''");
-        assert_eq!(put_line(&item(b"k", b"a\nb"), false), "put --base64 aw== YQpi");
-        assert_eq!(put_line(&item(b"k", b"v"), true), "put --base64 aw== dg==");
+        assert_eq!(put_line(&item(b"user:1", b"green"), None, false), "put user:1 green");
+        assert_eq!(put_line(&item(b"a b", b"it's"), None, false), r"put 'a b' 'it'\''s'");
+        assert_eq!(put_line(&item(b"-k", b""), None, false), "put -- -k ''");
+        assert_eq!(put_line(&item(b"k", b"a\nb"), None, false), "put --base64 aw== YQpi");
+        assert_eq!(put_line(&item(b"k", b"v"), None, true), "put --base64 aw== dg==");
     }
 
     fn bytes() -> impl Strategy<Value = Vec<u8>> {
@@ -209,7 +209,7 @@ mod tests {
     proptest! {
         #[test]
         fn scanned_keys_can_be_submitted_again_unchanged(key in bytes(), value in bytes()) {
-            let line = put_line(&item(&key, &value), false);
+            let line = put_line(&item(&key, &value), None, false);
             prop_assert!(!line.contains(['\n', '\r']), "{}", line);
             let write = parse::parse(line.as_bytes()).unwrap().unwrap();
             let put = Command { key, operation: Operation::Put { value } };

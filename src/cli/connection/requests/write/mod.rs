@@ -225,7 +225,7 @@ A file in YAML or JSON:
   else:
     - { op: get, key: from }
 
-All writes of a branch get the same revision. A condition that does not hold is not an error.")]
+All writes of a branch get the same revision. Exits with 5 if a condition does not hold and there is no `else`.")]
 pub struct TxnArgs {
     /// Read the transaction from this file; `-` is stdin
     #[arg(short, long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]

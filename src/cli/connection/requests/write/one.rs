@@ -11,7 +11,7 @@ use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::codec::text::transaction;
 use raftctl_kv::state_machine::{
-    self as machine, Command, Expect, Outcome, Rejection, Step, StepOutcome, TransactionRejection,
+    self as machine, Branch, Command, Expect, Outcome, Rejection, Step, StepOutcome, TransactionRejection,
 };
 use serde::Serialize;
 
@@ -44,7 +44,7 @@ impl Write {
         Write { word, keys: vec![command.key.clone()], request: DataRequest::write(command) }
     }
 
-    fn leased(word: &'static str, command: Command, ttl: Option<Duration>) -> Write {
+    pub fn leased(word: &'static str, command: Command, ttl: Option<Duration>) -> Write {
         match ttl {
             None => Write::one(word, command),
             Some(ttl) => {
@@ -52,6 +52,30 @@ impl Write {
                 Write { word, keys, request: DataRequest::write_with_ttl(command, millis(ttl)) }
             }
         }
+    }
+
+    /// Fails for a transaction that did nothing, because a condition does not hold and it has no `else`.
+    pub fn confirm(&self, done: &Done) -> Result<(), Failure> {
+        let has_no_else = self.request.as_transaction().is_some_and(|transaction| transaction.otherwise.is_empty());
+        if has_no_else && matches!(done, Done::Transaction(outcome) if outcome.branch == Branch::Otherwise) {
+            return Err(Failure::new(Code::ConditionFailed, "the txn changed nothing")
+                .cause("a condition of `if` does not hold, and there is no `else`")
+                .fix("read the keys again, then decide"));
+        }
+        Ok(())
+    }
+
+    /// The size of the largest value that it sends, as far as the request shows its values.
+    pub fn largest_value_bytes(&self) -> usize {
+        let steps = self.request.as_transaction().into_iter().flat_map(|both| both.then.iter().chain(&both.otherwise));
+        let of_steps = steps.filter_map(|step| if let Step::Write(command) = step { Some(command) } else { None });
+        let size = |command: &Command| match &command.operation {
+            machine::Operation::Put { value }
+            | machine::Operation::Append { value }
+            | machine::Operation::Cas { value, .. } => value.len(),
+            _ => 0,
+        };
+        of_steps.chain(self.request.as_command()).map(size).max().unwrap_or(0)
     }
 
     /// The failure for a write that the cluster has answered and that had no effect.
@@ -219,8 +243,10 @@ pub fn report(
     began: Instant,
 ) -> Result<Exit, Failure> {
     let revision = reply.at.0;
+    let confirmed = reply.result.as_ref().map_or(Ok(()), |done| write.confirm(done));
     let printed = print_reply(context, write, options, reply, began);
-    context.printer.after_write(&format!("the {}", write.word), revision, printed)
+    let printed = context.printer.after_write(&format!("the {}", write.word), revision, printed);
+    confirmed.and(printed)
 }
 
 fn print_reply(

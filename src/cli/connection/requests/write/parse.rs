@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt as _;
+use std::path::Path;
 
 use clap::FromArgMatches as _;
 use raftctl_diagnostic::{Code, Failure};
@@ -31,13 +32,22 @@ thread_local! {
 
 /// The write in a line; none for blank lines and comments.
 pub fn parse(line: &[u8]) -> Result<Option<Write>, Failure> {
+    parse_unless(line, |_| false)
+}
+
+/// `parse` for a line that is parsed again later. None also if its value comes from a pipe, which can be read only once.
+pub fn parse_ahead(line: &[u8]) -> Result<Option<Write>, Failure> {
+    parse_unless(line, |path| path.metadata().is_ok_and(|found| !found.is_file() && !found.is_dir()))
+}
+
+fn parse_unless(line: &[u8], skips_file: fn(&Path) -> bool) -> Result<Option<Write>, Failure> {
     let words =
         words::split(line).map_err(|error| Failure::new(Code::InvalidLine, "invalid command").because(&error))?;
     if words.is_empty() {
         return Ok(None);
     }
     if let Some(write) = without_options(&words) {
-        return Ok(Some(write));
+        return words::refuse_dropped_text(line).map(|()| Some(write));
     }
     let first = words[0].clone();
     let matches = PARSER.with_borrow_mut(|parser| parser.try_get_matches_from_mut(words)).map_err(|error| {
@@ -61,6 +71,10 @@ pub fn parse(line: &[u8]) -> Result<Option<Write>, Failure> {
         return Err(
             Failure::new(Code::InvalidLine, "invalid command").cause("--node is for a single write, not for lines")
         );
+    }
+    words::refuse_dropped_text(line)?;
+    if file_of(&operation).is_some_and(skips_file) {
+        return Ok(None);
     }
     write_of(&operation).map(Some)
 }
@@ -102,16 +116,20 @@ fn typographic_character(line: &[u8]) -> Option<String> {
     })
 }
 
-/// Whether the write reads its value from stdin. A line cannot do that, since stdin supplies the lines.
-pub fn takes_stdin(operation: &Operation) -> bool {
-    let file = match operation {
-        Operation::Put(put) => put.value.file.as_ref(),
-        Operation::Append(append) => append.value.file.as_ref(),
-        Operation::Cas(cas) => cas.value.file.as_ref(),
+/// The file with the value or the transaction.
+fn file_of(operation: &Operation) -> Option<&Path> {
+    match operation {
+        Operation::Put(put) => put.value.file.as_deref(),
+        Operation::Append(append) => append.value.file.as_deref(),
+        Operation::Cas(cas) => cas.value.file.as_deref(),
         Operation::Txn(txn) => Some(&txn.file),
         Operation::Delete(_) | Operation::Incr(_) | Operation::Lease(_) => None,
-    };
-    file.is_some_and(|path| {
+    }
+}
+
+/// Whether the write reads its value from stdin. A line cannot do that, since stdin supplies the lines.
+pub fn takes_stdin(operation: &Operation) -> bool {
+    file_of(operation).is_some_and(|path| {
         ["-", "/dev/stdin", "/dev/fd/0"].iter().any(|name| path.as_os_str() == *name) || path.ends_with("self/fd/0")
     })
 }
