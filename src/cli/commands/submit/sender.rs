@@ -167,7 +167,7 @@ impl Window {
         self.size_bytes -= size_bytes;
         let result = match completion.result.and_then(|reply| write.request.reply_kind().read(reply)) {
             Ok(reply) => match reply.result {
-                Ok(_) => WriteResult::Applied(reply.at),
+                Ok(done) => write.confirm(&done).map_or_else(WriteResult::Failed, |()| WriteResult::Applied(reply.at)),
                 Err(why) => WriteResult::Failed(write.failure(why, false)),
             },
             Err(ClientError::Unavailable(Cause::Cancelled)) => WriteResult::NotSent,
