@@ -1,5 +1,5 @@
-//! Rights of clients of the etcd API. Without encryption, every program on the machine may read and write. With TLS,
-//! each client shows a certificate, which is judged as over QUIC. If the operator allows it, a password is enough.
+//! Rights of clients of the etcd API. Without encryption, every program that the port accepts may read and write. With
+//! TLS, each client shows a certificate, which is judged as over QUIC. If the operator allows it, a password is enough.
 
 use std::io;
 use std::net::IpAddr;
@@ -13,10 +13,14 @@ use raftctl_kv::api::Right;
 use raftctl_kv::state_machine::users::ROOT;
 use raftctl_node::{EtcdSetup, NO_CONNECTION, Port, Principals};
 use raftctl_observe::Level;
+use raftctl_system::sockets;
 use raftctl_transport::budget::Budget;
-use raftctl_transport::identity::{CertificateFacts, ClientRole, ClientRules, Holder, Identity, authority_hash};
+use raftctl_transport::identity::{
+    CertificateFacts, ClientRole, ClientRules, Holder, Identity, Rights, authority_hash,
+};
 use raftctl_transport::trust::{Chain, Trust};
 use raftctl_transport::{Callers, ReportRefusal, tls_of_server};
+use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
 
@@ -36,6 +40,7 @@ pub struct Access {
     newest_client_rules: watch::Receiver<Arc<ClientRules>>,
     principals: Arc<Principals>,
     budget: Arc<Budget>,
+    only_user: Option<u32>,
 }
 
 /// The certificate of a client, with the rules that have last admitted it and the rights that they gave it.
@@ -119,7 +124,32 @@ impl Access {
             }
         });
         let (principals, budget) = (Arc::clone(&setup.principals), Arc::clone(&setup.budget));
-        Ok(Access { rules, newest_client_rules: setup.client_rules.clone(), principals, budget })
+        Ok(Access {
+            rules,
+            newest_client_rules: setup.client_rules.clone(),
+            principals,
+            budget,
+            only_user: setup.only_user,
+        })
+    }
+
+    /// Whether the user of this machine who has opened a connection may use the port. Logs a refusal.
+    pub fn admits_owner(&self, stream: &TcpStream, address: IpAddr) -> bool {
+        let Some(only_user) = self.only_user else { return true };
+        let because = match stream.local_addr().and_then(|own| sockets::owner_of_peer(own, stream.peer_addr()?)) {
+            Ok(Some(owner)) if owner == only_user || owner == 0 => return true,
+            Ok(Some(owner)) => format!(
+                "it runs as the user {owner}; to admit all users, give `cluster run` the option --etcd 127.0.0.1:0"
+            ),
+            // The client has gone.
+            Ok(None) => return false,
+            Err(error) if error.kind() == io::ErrorKind::NotConnected => return false,
+            Err(error) => format!(
+                "its user is unknown ({error}); to admit all users, give `cluster run` the option --etcd 127.0.0.1:0"
+            ),
+        };
+        self.log_refusal("a client of the etcd API", address, &because);
+        false
     }
 
     /// Logs why a client could not connect: clients show little of the reason, and retry for ever.
@@ -202,6 +232,25 @@ impl Access {
             }
         }
         true
+    }
+
+    /// Checks a call that the role `root` guards while authentication is enabled. Without it, only the rights of a
+    /// certificate can. A port without TLS does not tell its clients apart.
+    ///
+    /// # Errors
+    /// The client has a certificate, and `is_enough` is false for its rights.
+    pub fn require_without_users(
+        &self,
+        login: &Login,
+        is_enough: fn(&Rights) -> bool,
+        needed: &str,
+    ) -> Result<(), Failure> {
+        let Some(certified) = login.client.as_ref().and_then(|client| client.certified.as_ref()) else { return Ok(()) };
+        let holder = self.newest_client_rules.borrow().judge(&certified.certificate);
+        if holder.is_ok_and(|holder| is_enough(&holder.rights)) {
+            return Ok(());
+        }
+        Err(login.refuse(Failure::DENIED, format_args!("while authentication is disabled, this needs {needed}")))
     }
 
     /// Gives the client the keys that it gains. Completes when its rights change in any other way: its streams were
@@ -325,7 +374,8 @@ impl Admission {
 }
 
 fn has_only_gained_keys(before: &Holder, after: &Holder) -> bool {
-    before.subject() == after.subject() && before.rights.keys_beyond(&after.rights).is_none()
+    let keeps_backups = !before.rights.backups || after.rights.backups;
+    before.subject() == after.subject() && keeps_backups && before.rights.keys_beyond(&after.rights).is_none()
 }
 
 /// The login of a client that shows a certificate but no token. As with etcd, the name of the client is the name of the

@@ -141,6 +141,9 @@ async fn wait_until_ready(service: &Service) {
 }
 
 async fn serve_connection(stream: TcpStream, address: IpAddr, service: Arc<Service>, turn: StateHandle) {
+    if !service.access.admits_owner(&stream, address) {
+        return;
+    }
     // Answers are small, and a client waits for each.
     let _ = stream.set_nodelay(true);
     let authority = service.access.oldest_authority();

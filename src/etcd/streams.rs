@@ -74,9 +74,7 @@ impl Stream {
                         }
                         Stream::Health => service.watch_health(&messages).await,
                         Stream::Backup => {
-                            service
-                                .while_user(NeededUser::Root, &login, service.send_backup(requests, &login, &messages))
-                                .await
+                            service.while_backup_reader(&login, service.send_backup(requests, &login, &messages)).await
                         }
                     }
                 });

@@ -9,7 +9,9 @@ use raftctl_etcd_protocol::messages::{
     RoleGetResponse, RoleRequest, RolesResponse, UserAddRequest, UsersResponse,
 };
 use raftctl_etcd_protocol::{Failure, NeededUser, missing, users};
+use raftctl_kv::api::Right;
 use raftctl_kv::state_machine::{ENTRY_VERSION_OF_USERS, KeyRange, StoreRequest, UserChange, Users, UsersError};
+use raftctl_transport::identity::{ClientRole, Rights};
 
 use crate::grpc::{decode, encode};
 use crate::logins::Login;
@@ -22,6 +24,9 @@ impl Service {
     /// # Errors
     /// As in etcd.
     pub async fn call_auth(&self, call: Call<'_>, method: &str, request: Bytes) -> Result<Bytes, Failure> {
+        if raftctl_etcd_protocol::method(call.path)?.right >= Right::Write {
+            self.check_manager(call.login).await?;
+        }
         let change = match method {
             "Authenticate" => {
                 return self.authenticate(call.login, decode(request)?).await.map(|answer| encode(&answer));
@@ -69,6 +74,22 @@ impl Service {
         self.change_users(call, change).await.map(|header| encode(&HeaderOnly { header: Some(header) }))
     }
 
+    /// Checks the holder of a certificate who changes users. Replicas check for the role `root` too, but would accept any
+    /// client once authentication is disabled.
+    async fn check_manager(&self, login: &Login) -> Result<(), Failure> {
+        if login.client.as_ref().is_none_or(|client| client.certified.is_none()) {
+            return Ok(());
+        }
+        match self.position(false).await?.users {
+            Some(users) => permit_method(Some(&users), login, NeededUser::Root),
+            None => self.require_admin(login),
+        }
+    }
+
+    fn require_admin(&self, login: &Login) -> Result<(), Failure> {
+        self.access.require_without_users(login, |rights| rights.role == ClientRole::Admin, "an admin")
+    }
+
     async fn change_users(&self, call: Call<'_>, change: UserChange) -> Result<ResponseHeader, Failure> {
         if change == UserChange::TurnOff {
             // If no user is needed, there is nothing to change. No entry is written then, because older members could
@@ -109,6 +130,9 @@ impl Service {
         let auth = &view.content;
         if method == "AuthStatus" {
             return Ok(encode(&AuthStatusResponse { header, enabled: auth.is_on(), revision: auth.revision() }));
+        }
+        if !auth.is_on() {
+            self.require_admin(call.login)?;
         }
         let NameRequest { name } = decode(request)?;
         call.login.permit_user(auth.is_on().then_some(auth), |auth, own| {
@@ -181,6 +205,22 @@ impl Service {
         // This waits for the state in which the caller has logged in.
         self.check_user(needed, login).await?;
         self.while_permitted(|users| permit_method(users, login, needed), stream).await
+    }
+
+    /// Runs a backup, as long as its caller may have one.
+    ///
+    /// # Errors
+    /// The caller lacks that right, or the error of `backup`.
+    pub async fn while_backup_reader(
+        &self,
+        login: &Login,
+        backup: impl Future<Output = Result<(), Failure>>,
+    ) -> Result<(), Failure> {
+        let check = |users: Option<&Users>| match users {
+            Some(_) => Ok(()),
+            None => self.access.require_without_users(login, Rights::may_back_up, "an admin, or `backups: true`"),
+        };
+        self.while_user(NeededUser::Root, login, self.while_permitted(check, backup)).await
     }
 
     /// The name with which a program's write is marked; none while no user is needed.

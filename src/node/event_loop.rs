@@ -586,6 +586,7 @@ impl EventLoop {
     /// `answer` for the many answers of one turn, which share one reading of the clock.
     fn answer_at(&mut self, now: Time, client: ClientId, mut response: WireResponse) {
         self.native_clients.note_answered(now, client, &response);
+        self.native_clients.withhold(client, &mut response.answer, self.replica.machine());
         self.native_clients.redact(client, &mut response);
         if let WireAnswer::Plain(Answer::Refused(Refused::Denied { because })) = &response.answer {
             self.log_denial(client, because);

@@ -180,7 +180,13 @@ impl EventLoop {
     }
 
     pub(crate) fn list_clients(&mut self, client: ClientId, id: u64) {
-        let json = serde_json::to_vec(&self.client_report()).expect("a report is plain data");
+        let mut report = self.client_report();
+        if self.native_clients.principal(client).is_some_and(|own| own.limiting_user(self.replica.machine()).is_some())
+        {
+            // These name keys.
+            report.loads.iter_mut().for_each(|load| load.last_refusal = None);
+        }
+        let json = serde_json::to_vec(&report).expect("a report is plain data");
         self.answer_about_clients(client, id, Ok(json));
     }
 

@@ -7,8 +7,8 @@ use bytes::{Bytes, BytesMut};
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::{AdministrationAnswer, Answer, ClientId, Refused, RequestBody, Response};
 use raftctl_kv::codec::client::{STATUS_REQUEST_BIT, WireAnswer, WireAsk, WireRequest, WireResponse};
-use raftctl_kv::codec::entry::{WriteKind, has_author, prefixes_of};
-use raftctl_kv::state_machine::{Access, KeyRange, Need, Prefixes, Verdict};
+use raftctl_kv::codec::entry::{WriteKind, append_user, has_author, prefixes_of};
+use raftctl_kv::state_machine::{Access, KeyRange, Need, Prefixes, StateMachine, Verdict};
 use raftctl_kv::watchers::places::{WATCHES_MAX, has_place};
 use raftctl_observe::client_meter::Durations;
 use raftctl_raft::{Extension, Time};
@@ -139,6 +139,42 @@ impl NativeClients {
         Ok(())
     }
 
+    /// Lets the replicas judge an admitted write by the etcd user of its client.
+    pub fn name_user(&self, client: ClientId, ask: &mut WireAsk) {
+        if let WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) = ask
+            && let Some(user) = self.principal(client).and_then(Principal::user)
+        {
+            let mut named = BytesMut::from(&command[..]);
+            append_user(user, &mut named);
+            *command = named.freeze();
+        }
+    }
+
+    /// Refuses an answer with keys that the client may no longer read. Its request may have waited since before the
+    /// rights changed, or before this node learnt of that.
+    pub fn withhold(&self, client: ClientId, answer: &mut WireAnswer, state: &StateMachine) {
+        use WireAnswer::{Plain, Story};
+        if !matches!(answer, Plain(Answer::Value { .. } | Answer::Items { .. } | Answer::Changes { .. }) | Story(_)) {
+            return;
+        }
+        let Some(Connection { principal, has_other_prefixes, .. }) = self.connections.get(&client) else { return };
+        let need = |key: &[u8]| Need::Keys(Access::Read, KeyRange::one(key));
+        let needs = || match &*answer {
+            Plain(Answer::Value { item, .. }) => item.iter().map(|item| need(&item.key)).collect(),
+            Plain(Answer::Items { items, .. }) => items.iter().map(|item| need(&item.key)).collect(),
+            Plain(Answer::Changes { changes, .. }) => changes.iter().map(|change| need(&change.key)).collect(),
+            _ => vec![Need::to_read_all()],
+        };
+        let is_denied = |user| needs().iter().any(|need| !state.user_allows(user, need));
+        if *has_other_prefixes && principal.permit(needs, None).is_err()
+            || principal.limiting_user(state).is_some_and(is_denied)
+        {
+            // The usual reason would name a key that the client may not know.
+            let because = format!("{} may no longer read all of these keys", principal.name);
+            *answer = Plain(Answer::Refused(Refused::Denied { because }));
+        }
+    }
+
     /// Removes from an answer what a limited identity may not know. It gets the configuration only for the members, the
     /// CAs and its own declaration, and not for the invitations, other clients, or the history of the settings.
     pub fn redact(&self, client: ClientId, response: &mut WireResponse) {
@@ -152,32 +188,15 @@ impl NativeClients {
                 problem.fix = "ask an admin, whose status shows the steps".to_owned();
             }
         }
-        let answer = &mut response.answer;
-        match answer {
-            WireAnswer::Plain(Answer::Administered(AdministrationAnswer::Config { config, .. })) => {
-                let Some(connection) = limited() else { return };
-                config.trust.invitations.clear();
-                config.trust.revoked.clear();
-                config.settings_history.clear();
-                let own = Declarations::of(config).only_for(&connection.principal.name);
-                config.set_extension(Extension::Declarations, &own.text());
-            }
-            // Scans and watches may have waited since before the rights changed.
-            WireAnswer::Plain(read @ (Answer::Changes { .. } | Answer::Items { .. })) => {
-                let Some(connection) = limited().filter(|connection| connection.has_other_prefixes) else { return };
-                let need = |key: &[u8]| Need::Keys(Access::Read, KeyRange::one(key));
-                let needs = || match &*read {
-                    Answer::Changes { changes, .. } => changes.iter().map(|change| need(&change.key)).collect(),
-                    Answer::Items { items, .. } => items.iter().map(|item| need(&item.key)).collect(),
-                    _ => Vec::new(),
-                };
-                if connection.principal.permit(needs, None).is_err() {
-                    // The usual reason would name a key that the client may not know.
-                    let because = format!("{} may no longer read all of these keys", connection.principal.name);
-                    *answer = WireAnswer::Plain(Answer::Refused(Refused::Denied { because }));
-                }
-            }
-            _ => {}
+        if let WireAnswer::Plain(Answer::Administered(AdministrationAnswer::Config { config, .. })) =
+            &mut response.answer
+            && let Some(connection) = limited()
+        {
+            config.trust.invitations.clear();
+            config.trust.revoked.clear();
+            config.settings_history.clear();
+            let own = Declarations::of(config).only_for(&connection.principal.name);
+            config.set_extension(Extension::Declarations, &own.text());
         }
     }
 
@@ -432,7 +451,7 @@ mod tests {
             let change = KeyChange { revision: Index(1), key: key.into(), current: None, previous: None };
             let answer = WireAnswer::Plain(Answer::Changes { changes: vec![change], up_to: Index(1) });
             let mut response = WireResponse { id: 1, answer, facts: None };
-            clients.redact(ClientId(1), &mut response);
+            clients.withhold(ClientId(1), &mut response.answer, &StateMachine::new(100, Default::default()));
             matches!(response.answer, WireAnswer::Plain(Answer::Changes { .. }))
         };
         assert_eq!(["shop/open", "billing/rate"].map(is_delivered), [true, false]);

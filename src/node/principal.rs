@@ -9,11 +9,13 @@ use bytes::BytesMut;
 use raftctl_kv::api::Refused;
 use raftctl_kv::api::clients::KnownClient;
 use raftctl_kv::codec::entry::{append_author, append_prefixes};
-use raftctl_kv::state_machine::{ENTRY_VERSION_OF_AUTHORS, Leases, Need, Prefixes, Users, Verdict};
+use raftctl_kv::state_machine::{
+    Access, ENTRY_VERSION_OF_AUTHORS, Leases, Need, Prefixes, StateMachine, Users, Verdict,
+};
 use raftctl_observe::RefusalLog;
 use raftctl_observe::client_meter::{ClientMeter, LoadCounter};
 use raftctl_replica::shares::IdentityId;
-use raftctl_transport::identity::{CertificateFacts, ClientRules, Subject};
+use raftctl_transport::identity::{CertificateFacts, ClientRole, ClientRules, Subject};
 use tokio::sync::watch;
 
 use crate::gate::Gate;
@@ -50,6 +52,8 @@ pub struct Principal {
     pub name: String,
     /// None for a client in the process of the node.
     pub address: Option<IpAddr>,
+    /// Whether it is a client without the role admin, so that an etcd user with its name limits it.
+    may_have_user: bool,
     /// They change with the declaration of the client.
     prefixes: RwLock<Option<Prefixes>>,
     pub load: Arc<LoadCounter>,
@@ -87,7 +91,13 @@ impl Principals {
         };
         let certificate =
             certificate.and_then(|(facts, port)| Some((Box::new(self.list.note_connected(facts, &name, port)?), port)));
-        let principal = Principal { address, certificate, ..Principal::new(self.meter.counter(&name), name, prefixes) };
+        let may_have_user = matches!(subject, Some(Subject::Client { role, .. }) if *role != ClientRole::Admin);
+        let principal = Principal {
+            address,
+            may_have_user,
+            certificate,
+            ..Principal::new(self.meter.counter(&name), name, prefixes)
+        };
         if matches!(principal.certificate, Some((_, Port::Native))) {
             self.note_use(&principal);
         }
@@ -140,6 +150,7 @@ impl Principal {
         Principal {
             name,
             address: None,
+            may_have_user: false,
             prefixes: RwLock::new(prefixes),
             load,
             certificate: None,
@@ -154,6 +165,16 @@ impl Principal {
 
     pub(crate) fn identity(&self) -> IdentityId {
         IdentityId(self.load.number())
+    }
+
+    /// The name of the etcd user that limits it on the native port, should that user exist.
+    pub(crate) fn user(&self) -> Option<&str> {
+        self.may_have_user.then_some(&self.name)
+    }
+
+    /// That user, if it may not read all keys in this state.
+    pub(crate) fn limiting_user(&self, state: &StateMachine) -> Option<&str> {
+        self.user().filter(|name| hides_keys(state, name))
     }
 
     /// None if the client may use all keys.
@@ -206,6 +227,20 @@ impl Principal {
             append_prefixes(&prefixes, command);
         }
     }
+}
+
+/// Whether an etcd user of this name may not read all keys.
+pub(crate) fn hides_keys(state: &StateMachine, user: &str) -> bool {
+    state.users_limiting(user).is_some() && !state.user_allows(user, &Need::to_read_all())
+}
+
+/// Why a request is refused that has a need which this etcd user lacks.
+pub(crate) fn beyond_user(user: &str, need: &Need) -> String {
+    let action = match need {
+        Need::Keys(Access::Read, _) | Need::Lease(Access::Read, _) => "read",
+        _ => "write",
+    };
+    format!("{user} may {action} only what the roles of its etcd user allow{}", wanted_text(need))
 }
 
 /// The end of a refusal, which names the keys. Libraries add prefixes of their own, so users may not know them.

@@ -12,7 +12,7 @@ use raftctl_kv::api::{Answer, ClientId, Consistency, Refused, Response};
 use raftctl_kv::codec::client::{Question, WireAnswer, WireResponse, decode_query, encode_found};
 use raftctl_kv::read_cost::ReadCost;
 use raftctl_kv::state_machine::queries::PART_BYTES_MAX;
-use raftctl_kv::state_machine::{Prefixes, QueryResponse, StateMachine, StoreQuery};
+use raftctl_kv::state_machine::{Need, Prefixes, QueryResponse, StateMachine, StoreQuery};
 use raftctl_raft::Index;
 use raftctl_replica::NO_PROGRAM;
 use raftctl_system::threads::Threads;
@@ -23,6 +23,7 @@ use tokio::time::timeout;
 
 use crate::event_loop::EventLoop;
 use crate::long_reads::{self, LongReads, LowPriorityThreads, Share};
+use crate::principal::{Principal, beyond_user, hides_keys};
 use crate::program::{Program, ProgramReader};
 use crate::state_queries::{StateHandle, StateQueryError, View};
 
@@ -61,6 +62,8 @@ pub struct Queries {
 struct Search {
     state: Arc<StateMachine>,
     prefixes: Option<Prefixes>,
+    /// The etcd user of the client, if it may not read all keys in this state.
+    user: Option<String>,
     query: StoreQuery,
     now_ms: Option<u64>,
 }
@@ -132,11 +135,13 @@ impl EventLoop {
             return Ok(());
         }
         let prefixes = self.native_clients.prefixes(client);
+        let user = self.native_clients.principal(client).and_then(Principal::user).map(str::to_owned);
         let (share, budget) = (self.services.queries.long_reads.share_of(client), Arc::clone(self.memory.budget()));
         tokio::spawn(async move {
             let answer = match state_handle.state(query.consistency, query.at_least).await {
                 Ok(View { content: state, at, .. }) => {
-                    let search = Search { state, prefixes, query: query.query, now_ms };
+                    let user = user.filter(|user| hides_keys(&state, user));
+                    let search = Search { state, prefixes, user, query: query.query, now_ms };
                     search.run(&share, &budget).await.map(|result| WireAnswer::Found { result, at })
                 }
                 Err(error) => Err(refused(error)),
@@ -151,6 +156,12 @@ impl EventLoop {
 impl Search {
     /// Finds the encoded result on other threads.
     async fn run(self, share: &Share, budget: &Arc<Budget>) -> Result<Vec<u8>, Refused> {
+        // This state may have newer users than the one that has admitted the query.
+        if let Some(user) = &self.user
+            && let Some(need) = Need::of_query(&self.query).iter().find(|need| !self.state.user_allows(user, need))
+        {
+            return Err(Refused::Denied { because: beyond_user(user, need) });
+        }
         let stopping = || Refused::Unavailable { because: "the node is stopping".to_owned() };
         let search = match SHORT_QUERIES.compute(move || self.find_if_short()).await.ok_or_else(stopping)? {
             ControlFlow::Break(result) => return Ok(result),
@@ -170,12 +181,13 @@ impl Search {
     }
 
     fn find_if_short(self) -> ControlFlow<Vec<u8>, Search> {
-        let is_long = ReadCost::of_query(self.state.map(), &self.query, self.prefixes.is_some()).is_long();
+        let is_limited = self.prefixes.is_some() || self.user.is_some();
+        let is_long = ReadCost::of_query(self.state.map(), &self.query, is_limited).is_long();
         if is_long { ControlFlow::Continue(self) } else { ControlFlow::Break(self.find()) }
     }
 
     fn find(self) -> Vec<u8> {
-        encode_found(self.state.find_within(self.prefixes.as_ref(), &self.query, self.now_ms))
+        encode_found(self.state.find_within(self.prefixes.as_ref(), self.user.as_deref(), &self.query, self.now_ms))
     }
 }
 

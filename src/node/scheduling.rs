@@ -3,14 +3,19 @@
 use std::collections::BTreeMap;
 
 use raftctl_kv::api::{Answer, ClientId, Query, Refused, Request, RequestBody, Response};
+use raftctl_kv::codec::client::policy::Scope;
 use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse};
 use raftctl_kv::codec::entry::{WriteKind, author_of};
-use raftctl_kv::state_machine::ENTRY_VERSION_OF_AUTHORS;
+use raftctl_kv::state_machine::{ENTRY_VERSION_OF_AUTHORS, Verdict};
 use raftctl_raft::Time;
+use raftctl_replica::Replica;
+use raftctl_replica::serving::admit_user;
 use raftctl_replica::shares::{ConnectionQueues, Limited, cost_bytes};
 use raftctl_transport::ClientFlow;
 
+use crate::condition::SharedCondition;
 use crate::event_loop::EventLoop;
+use crate::principal::beyond_user;
 
 #[derive(Default)]
 pub struct Scheduling {
@@ -87,11 +92,19 @@ impl EventLoop {
     fn admit(&mut self, client: ClientId, ask: &mut WireAsk) -> Result<(), Refused> {
         let (core, access) = (self.replica.core(), &self.membership.access);
         let has_authors = core.config().entry_version >= ENTRY_VERSION_OF_AUTHORS;
+        let mut by_user = Verdict::Allowed;
         self.native_clients.admit(client, ask, has_authors, |principal, ask| {
             let policy = ask.policy();
             self.counts.requests.add(policy.kind, 1);
-            access.judge(client, principal, policy, core)
+            let verdict = access.judge(client, principal, policy, core)?;
+            if let Some(user) = principal.user() {
+                by_user = judge_user(user, policy.scope, &self.replica, &self.services.turn.condition)?;
+            }
+            Ok(verdict)
         })?;
+        if by_user != Verdict::Allowed {
+            self.native_clients.name_user(client, ask);
+        }
         self.old_volume_refusal().filter(|_| ask.policy().scope.has_keys()).map_or(Ok(()), Err)
     }
 
@@ -125,6 +138,29 @@ impl EventLoop {
             WireAsk::Keep(request) => self.take_keep_request(client, id, &request),
         }
     }
+}
+
+/// Gives `admit_user` the state of this node, and words its denial.
+fn judge_user(
+    user: &str,
+    scope: Scope<'_>,
+    replica: &Replica,
+    condition: &SharedCondition,
+) -> Result<Verdict, Refused> {
+    let is_write = matches!(scope, Scope::Command(_));
+    // The entries that a new leader has yet to apply may enable authentication, or add this user.
+    if is_write && replica.is_leader() && !replica.has_applied_present_term() {
+        return Err(Refused::Busy);
+    }
+    admit_user(scope, user, replica.machine()).map_err(|need| {
+        let because = beyond_user(user, &need);
+        let is_current = match replica.is_leader() {
+            true => replica.has_applied_present_term(),
+            false => !is_write && condition.has_current_rights(),
+        };
+        // Another node may already have the permission that this one lacks.
+        if is_current { Refused::Denied { because } } else { Refused::Unavailable { because } }
+    })
 }
 
 fn command_of(request: &WireRequest) -> Option<&[u8]> {

@@ -13,7 +13,8 @@ use std::sync::Arc;
 
 use raftctl_observe::{EtcdMeter, Level, Log, RefusalLog};
 use raftctl_raft::{ClusterId, NodeId};
-use raftctl_storage::layout::{EtcdAddress, NodeFile};
+use raftctl_storage::layout::{EtcdAddress, NodeFile, is_etcd_private};
+use raftctl_system::sockets;
 use raftctl_transport::budget::Budget;
 use raftctl_transport::identity::ClientRules;
 use raftctl_transport::{LocalNode, free_port};
@@ -42,6 +43,8 @@ pub struct EtcdSetup {
     pub listener: TcpListener,
     /// Whether clients must use TLS.
     pub is_encrypted: bool,
+    /// The only user of this machine, besides root, whose programs may connect; none if all may.
+    pub only_user: Option<u32>,
     pub turn: StateHandle,
     pub cluster: ClusterId,
     pub node: NodeId,
@@ -109,11 +112,12 @@ impl Services {
             }
         }
         if let Some(port) = etcd {
-            let meter = Arc::new(EtcdMeter::default());
+            let (meter, only_user) = (Arc::new(EtcdMeter::default()), only_etcd_user(dir));
             let started = port.and_then(|EtcdPort { listener, address, serve }| {
                 let setup = EtcdSetup {
                     listener,
                     is_encrypted: address.is_encrypted(),
+                    only_user,
                     turn: turn.clone(),
                     cluster: file.cluster_id,
                     node: file.id,
@@ -131,8 +135,7 @@ impl Services {
             });
             match started {
                 Ok(address) => {
-                    let whom =
-                        if address.is_encrypted() { "clients with certificates" } else { "all users of this machine" };
+                    let whom = whom_served(address, only_user);
                     let endpoint = address.endpoint(&file.advertise);
                     log.line(Level::Info, &format!("serving the etcd API at {endpoint}, for {whom}"));
                     facts.etcd = Some(endpoint);
@@ -193,6 +196,20 @@ impl EtcdPort {
     pub fn url(port: Option<&Result<EtcdPort, EtcdUnusable>>, file: &NodeFile) -> String {
         let port = port.and_then(|port| port.as_ref().ok());
         port.map_or_else(String::new, |port| port.address.url(&file.advertise))
+    }
+}
+
+/// As `EtcdSetup::only_user`. The tests that root runs often start their programs as other users.
+fn only_etcd_user(dir: &Path) -> Option<u32> {
+    let own = rustix::process::geteuid();
+    (is_etcd_private(dir) && !own.is_root() && sockets::knows_owners()).then(|| own.as_raw())
+}
+
+fn whom_served(address: EtcdAddress, only_user: Option<u32>) -> &'static str {
+    match only_user {
+        Some(_) => "this user and root",
+        None if address.is_encrypted() => "clients with certificates",
+        None => "all users of this machine",
     }
 }
 

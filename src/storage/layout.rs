@@ -4,6 +4,7 @@
 //! DIR/                     one node
 //!   node.yaml              who this node is and where it listens; a start saves changed settings in it
 //!   run.json               which process ran here last
+//!   etcd-private           there if the etcd port serves only the node's user and root
 //!   keep-logs              size of `data/kept`, unless it is the default
 //!   superseded             only after a recovery: this node must not run any more
 //!   old-nodes.json         only after a recovery: the nodes of the replaced cluster that may return
@@ -48,7 +49,7 @@ mod log_version;
 mod old_nodes;
 
 pub use backup::{BackupConfig, backup_stores, note_seen_store, seen_store};
-pub use etcd_address::{EtcdAddress, EtcdAddressError};
+pub use etcd_address::{EtcdAddress, EtcdAddressError, is_etcd_private, set_etcd_private};
 pub use kept_logs::{KEEP_LOGS_BYTES_DEFAULT, KEEP_LOGS_BYTES_MAX, keep_logs_bytes, set_keep_logs_bytes};
 pub use last_failure::{FatalEntry, LastFailure, MemoryNeed};
 pub use log_version::{allow_entries, check_writable, entry_version};

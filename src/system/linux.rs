@@ -2,12 +2,14 @@
 
 use std::fs::File;
 use std::io;
-use std::net::UdpSocket;
+use std::net::{SocketAddr, UdpSocket};
 use std::os::fd::{BorrowedFd, OwnedFd};
 use std::time::Duration;
 
 use rustix::fs::{MemfdFlags, memfd_create};
-use rustix::net::sockopt;
+use rustix::net::{
+    AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, netlink, recv, send, socket_with, sockopt,
+};
 use rustix::process::{
     Pid, PidfdFlags, Signal, getpid, pidfd_open, pidfd_send_signal, set_child_subreaper,
     set_parent_process_death_signal,
@@ -94,4 +96,46 @@ pub(crate) fn limit_unsent_bytes(socket: BorrowedFd<'_>, bytes: u32) -> io::Resu
 /// Largest packet on the path of a connected socket.
 pub(crate) fn path_mtu(socket: &UdpSocket) -> io::Result<u32> {
     Ok(if socket.peer_addr()?.is_ipv4() { sockopt::ip_mtu(socket)? } else { sockopt::ipv6_mtu(socket)? })
+}
+
+/// The owner of the TCP socket that is connected `from` one IPv4 address `to` another; none if no process has it. See
+/// `sock_diag(7)` for the messages.
+pub(crate) fn owner_of_connection(from: SocketAddr, to: SocketAddr) -> io::Result<Option<u32>> {
+    const SOCK_DIAG_BY_FAMILY: u16 = 20;
+    const REQUEST_BYTES: u32 = 72;
+    const HEAD_BYTES: usize = 16;
+    const LISTENING: u8 = 10;
+    let (SocketAddr::V4(from), SocketAddr::V4(to)) = (from, to) else { return Err(io::ErrorKind::Unsupported.into()) };
+    let request: [&[u8]; 14] = [
+        // `nlmsghdr`
+        &REQUEST_BYTES.to_ne_bytes(),
+        &SOCK_DIAG_BY_FAMILY.to_ne_bytes(),
+        &(libc::NLM_F_REQUEST as u16).to_ne_bytes(),
+        &[0; 8],
+        // `inet_diag_req_v2`, for all states
+        &[libc::AF_INET as u8, libc::IPPROTO_TCP as u8, 0, 0],
+        &[0xff; 4],
+        // `inet_diag_sockid`, for any interface and without a cookie
+        &from.port().to_be_bytes(),
+        &to.port().to_be_bytes(),
+        &from.ip().octets(),
+        &[0; 12],
+        &to.ip().octets(),
+        &[0; 12],
+        &[0; 4],
+        &[0xff; 8],
+    ];
+    let socket =
+        socket_with(AddressFamily::NETLINK, SocketType::DGRAM, SocketFlags::CLOEXEC, Some(netlink::SOCK_DIAG))?;
+    send(&socket, &request.concat(), SendFlags::empty())?;
+    let mut answer = [0; 512];
+    let (length, _) = recv(&socket, &mut answer[..], RecvFlags::DONTWAIT)?;
+    if length < HEAD_BYTES + 72 || answer[4..6] != SOCK_DIAG_BY_FAMILY.to_ne_bytes() {
+        return Err(io::ErrorKind::NotFound.into());
+    }
+    // `inet_diag_msg`. Without such a connection, the kernel describes a listener at `from`.
+    let message = &answer[HEAD_BYTES..];
+    let number = |at: usize| u32::from_ne_bytes([message[at], message[at + 1], message[at + 2], message[at + 3]]);
+    let (state, owner, inode) = (message[1], number(64), number(68));
+    Ok((state != LISTENING && inode != 0).then_some(owner))
 }

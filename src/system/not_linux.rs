@@ -3,7 +3,7 @@
 
 use std::fs::File;
 use std::io;
-use std::net::UdpSocket;
+use std::net::{SocketAddr, UdpSocket};
 use std::os::fd::{BorrowedFd, OwnedFd};
 use std::time::Duration;
 
@@ -35,6 +35,10 @@ pub(crate) fn signal_process(_: &OwnedFd, _: Signal) -> rustix::io::Result<()> {
 }
 
 pub(crate) fn get_signal_at_death_of_parent(_: Signal) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+pub(crate) fn owner_of_connection(_: SocketAddr, _: SocketAddr) -> io::Result<Option<u32>> {
     Err(io::ErrorKind::Unsupported.into())
 }
 

@@ -226,6 +226,11 @@ pub(crate) fn udp_sockets(is_ipv4: bool) -> String {
     read_text(if is_ipv4 { "/proc/self/net/udp" } else { "/proc/self/net/udp6" }).unwrap_or_default()
 }
 
+/// The table of TCP sockets, as `udp_sockets`.
+pub(crate) fn tcp_sockets(is_ipv4: bool) -> io::Result<String> {
+    read_text(if is_ipv4 { "/proc/self/net/tcp" } else { "/proc/self/net/tcp6" })
+}
+
 fn file(pid: u32, name: &str) -> PathBuf {
     PathBuf::from(format!("/proc/{pid}/{name}"))
 }

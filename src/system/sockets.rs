@@ -1,4 +1,4 @@
-//! Sockets for datagrams, and the paths that their packets take.
+//! Sockets, their owners, and the paths that their packets take.
 
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
@@ -70,6 +70,41 @@ pub fn is_udp_address_used(address: SocketAddr) -> bool {
     proc_files::udp_sockets(address.is_ipv4()).lines().any(is_wanted)
 }
 
+/// Whether `owner_of_peer` works on this kind of system.
+pub fn knows_owners() -> bool {
+    is_linux()
+}
+
+/// The user who has opened the other end of a TCP connection within this machine. None if no process has that end any
+/// more: the system then shows root as its owner.
+///
+/// # Errors
+/// The system does not show its sockets.
+pub fn owner_of_peer(own: SocketAddr, peer: SocketAddr) -> io::Result<Option<u32>> {
+    // The table takes longer to read, but some sandboxes have nothing else.
+    linux::owner_of_connection(peer, own).or_else(|_| owner_in_tables(peer, own))
+}
+
+fn owner_in_tables(from: SocketAddr, to: SocketAddr) -> io::Result<Option<u32>> {
+    let find = |table: &str, from, to| {
+        let wanted = [kernel_text(from), kernel_text(to)];
+        table.lines().find_map(|line| match line.split_whitespace().collect::<Vec<_>>()[..] {
+            [_, from, to, _, _, _, _, owner, _, inode, ..] if wanted == [from, to] && inode != "0" => {
+                owner.parse().ok()
+            }
+            _ => None,
+        })
+    };
+    // Java connects to an IPv4 address with an IPv6 socket.
+    let mapped = |address: SocketAddr| match address.ip() {
+        IpAddr::V4(ip) => SocketAddr::new(ip.to_ipv6_mapped().into(), address.port()),
+        IpAddr::V6(_) => address,
+    };
+    let owner = find(&proc_files::tcp_sockets(true)?, from, to);
+    // Some machines have no IPv6.
+    Ok(owner.or_else(|| find(&proc_files::tcp_sockets(false).ok()?, mapped(from), mapped(to))))
+}
+
 /// An address as the kernel's tables of sockets show it, such as `0100007F:1BBD`.
 fn kernel_text(address: SocketAddr) -> String {
     let bytes = match address.ip() {
@@ -84,6 +119,23 @@ fn kernel_text(address: SocketAddr) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_connection_has_an_owner_only_while_a_process_has_it() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let own = listener.local_addr().unwrap();
+        for host in ["127.0.0.1", "::ffff:127.0.0.1"] {
+            // Some machines have no IPv6.
+            let Ok(client) = std::net::TcpStream::connect((host, own.port())) else { continue };
+            let (_served, peer) = listener.accept().unwrap();
+            let owners = || [owner_of_peer(own, peer).unwrap(), owner_in_tables(peer, own).unwrap()];
+            assert_eq!(owners(), [Some(rustix::process::geteuid().as_raw()); 2], "{host}");
+            drop(client);
+            assert_eq!(owners(), [None; 2], "{host}");
+        }
+        assert_eq!(owner_of_peer(SocketAddr::new(own.ip(), 1), own).unwrap(), None, "a listener is no peer");
+    }
 
     #[test]
     fn an_address_is_used_while_a_socket_has_it() {

@@ -179,7 +179,8 @@ impl NodeConfig {
         let keep_logs_bytes = layout::keep_logs_bytes(directory).unwrap_or(KEEP_LOGS_BYTES_DEFAULT);
         let etcd_names = layout::other_hosts(directory).unwrap_or_default();
         let backup = Box::new(BackupConfig::read(directory).unwrap_or_default());
-        NodeConfig { etcd_names, program, keep_logs_bytes, backup, ..NodeConfig::of(file) }
+        let etcd = file.etcd.map(|address| address.private_if(layout::is_etcd_private(directory)));
+        NodeConfig { etcd, etcd_names, program, keep_logs_bytes, backup, ..NodeConfig::of(file) }
     }
 
     /// The settings that apply to it. Older versions do not know those of the backup, so they are left out while it is off.
@@ -195,6 +196,7 @@ impl NodeConfig {
         if layout::other_hosts(directory)? != self.etcd_names {
             layout::set_other_hosts(directory, &self.etcd_names)?;
         }
+        layout::set_etcd_private(directory, self.etcd.is_some_and(EtcdAddress::is_private))?;
         self.backup.write(directory)?;
         layout::set_program(directory, self.program.as_deref())?;
         layout::set_keep_logs_bytes(directory, self.keep_logs_bytes)
@@ -344,12 +346,12 @@ impl Spec {
         self.nodes = vec![NodeSpec { name: name.to_owned(), role: MemberRole::Voter, own, host: None }];
     }
 
-    /// Makes the nodes serve the etcd API at free ports of this machine, unless the file or an option sets `etcd`.
+    /// Makes the nodes serve the etcd API at free, private ports of this machine, unless the file or an option sets `etcd`.
     pub fn serve_etcd_by_default(&mut self) {
         if self.given.contains("etcd") {
             return;
         }
-        self.common.etcd = Some(EtcdAddress::FREE_LOOPBACK);
+        self.common.etcd = Some(EtcdAddress::FREE_LOOPBACK.private_if(true));
         for node in &mut self.nodes {
             if !self.given.contains(&format!("nodes.{}.etcd", node.name)) {
                 node.own.etcd = self.common.etcd;

@@ -25,6 +25,10 @@ pub enum Need {
 }
 
 impl Need {
+    pub fn to_read_all() -> Need {
+        Need::Keys(Access::Read, KeyRange::prefix(""))
+    }
+
     pub fn of_update(update: &UpdateRef<'_>) -> Vec<Need> {
         let read = |key: &[u8]| Need::Keys(Access::Read, KeyRange::one(key));
         let mut needs = Vec::new();

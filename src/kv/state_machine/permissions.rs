@@ -173,6 +173,23 @@ impl StateMachine {
         }
     }
 
+    /// The users, if one of them limits the certificate with this name on the native port.
+    #[inline]
+    pub fn users_limiting(&self, name: &str) -> Option<&Users> {
+        self.needed_users().map(Arc::as_ref).filter(|users| users.users().contains_key(name))
+    }
+
+    /// Whether the user of this name, if there is one, allows a need on the native port.
+    pub fn user_allows(&self, name: &str, need: &Need) -> bool {
+        let Some(users) = self.users_limiting(name) else { return true };
+        // The etcd port checks these two before it writes them, so replicas do not.
+        match need {
+            Need::Renewal(ids) => ids.iter().all(|id| self.permit_lease(users, name, Access::Write, *id).is_ok()),
+            Need::Compaction => users.permit_all(name).is_ok(),
+            need => self.permit_need(users, name, need).is_ok(),
+        }
+    }
+
     /// All users, and the name of the author; none if the author needs no permission.
     fn user_of<'a>(&'a self, author: Author<'a>) -> Result<Option<(&'a Users, &'a str)>, UsersError> {
         match (self.needed_users(), author) {

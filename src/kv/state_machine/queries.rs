@@ -73,14 +73,20 @@ impl StateMachine {
     /// # Errors
     /// The revision of the query is compacted, or does not exist yet.
     pub fn find(&self, query: &StoreQuery, now_ms: Option<u64>) -> QueryResult {
-        self.find_within(None, query, now_ms)
+        self.find_within(None, None, query, now_ms)
     }
 
-    /// As `find`. A list of leases has only those that an identity with these prefixes may see.
+    /// As `find`. A list of leases has only those that an identity with these prefixes and this etcd user may see.
     ///
     /// # Errors
     /// As `find`.
-    pub fn find_within(&self, prefixes: Option<&Prefixes>, query: &StoreQuery, now_ms: Option<u64>) -> QueryResult {
+    pub fn find_within(
+        &self,
+        prefixes: Option<&Prefixes>,
+        user: Option<&str>,
+        query: &StoreQuery,
+        now_ms: Option<u64>,
+    ) -> QueryResult {
         match query {
             StoreQuery::Sums { prefix, separator } => {
                 let (total, groups) = self.map().sums(prefix, *separator);
@@ -92,7 +98,8 @@ impl StateMachine {
             StoreQuery::Leases { from, limit, wants_keys } => {
                 let limit = usize::try_from((*limit).clamp(1, LEASES_MAX)).expect("a clamped limit fits");
                 let later = self.map().leases().with_their_ids().skip_while(|(id, _)| id < from);
-                let mut found = later.filter(|(id, _)| prefixes.is_none_or(|own| self.shows_lease(own, *id, *from)));
+                let is_limited = prefixes.is_some() || user.is_some();
+                let mut found = later.filter(|(id, _)| !is_limited || self.shows_lease(prefixes, user, *id, *from));
                 let (mut leases, mut keys_bytes) = (Vec::new(), 0);
                 for (id, lease) in found.by_ref() {
                     let keys = if *wants_keys { self.first_keys(id) } else { Vec::new() };
@@ -119,10 +126,12 @@ impl StateMachine {
 
     /// A lease without keys may belong to any client, and its id is enough to revoke it. So a limited identity sees
     /// such a lease only if it has `asked` for that id.
-    fn shows_lease(&self, prefixes: &Prefixes, id: LeaseId, asked: LeaseId) -> bool {
+    fn shows_lease(&self, prefixes: Option<&Prefixes>, user: Option<&str>, id: LeaseId, asked: LeaseId) -> bool {
         let leases = self.map().leases();
+        let need = Need::Lease(Access::Read, id);
         (id == asked || leases.keys_of(id).next().is_some())
-            && prefixes.decide(&[Need::Lease(Access::Read, id)], Some(leases)) == Verdict::Allowed
+            && user.is_none_or(|name| self.user_allows(name, &need))
+            && prefixes.is_none_or(|own| own.decide(&[need], Some(leases)) == Verdict::Allowed)
     }
 
     /// The keys that are listed for a lease.

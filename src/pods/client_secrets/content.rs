@@ -48,6 +48,7 @@ impl Expectation {
                 !self.rules.judge(&facts).is_ok_and(|holder| holder.name == client),
                 "the cluster refuses its certificate",
             ),
+            (!self.rules.fully_accepts(&facts, client), "its certificate is older than a removal of the client"),
             (ttl_s > self.ttl_s, "the TTL is shorter now"),
             (self.now_s < facts.not_before.as_second(), "its certificate is not valid yet"),
             (self.now_s >= facts.issued_s() + ttl_s / 2, "half of its TTL has passed"),

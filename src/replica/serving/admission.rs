@@ -1,8 +1,8 @@
 //! The one check of rights that every request of the native protocol passes before any handler sees it.
 
 use raftctl_kv::api::{CertifyRequest, Right};
-use raftctl_kv::codec::client::policy::{Policy, Senders};
-use raftctl_kv::state_machine::{Prefixes, Verdict};
+use raftctl_kv::codec::client::policy::{Policy, Scope, Senders};
+use raftctl_kv::state_machine::{Need, Prefixes, StateMachine, Verdict};
 use raftctl_raft::{Config, NodeId, may_have_authority_key};
 
 /// The holder of the certificate of a connection.
@@ -49,7 +49,11 @@ pub fn admit<'a>(
         },
         _ => Verdict::Allowed,
     };
-    let needed = policy.senders.right();
+    let needed = match sender {
+        // Users limit other clients.
+        Sender::Client { right: Right::Write, .. } if policy.scope.changes_users() => Some(Right::Administer),
+        _ => policy.senders.right(),
+    };
     let is_allowed = match sender {
         Sender::Client { right, .. } if needed.is_some_and(|needed| right >= needed) => true,
         Sender::Client { may_back_up, .. } => match policy.senders {
@@ -73,6 +77,25 @@ pub fn admit<'a>(
         (Some(right), _) => Err(Denial::Lacks(right)),
         (None, Senders::Leader) => Err(Denial::NotFromLeader),
         (None, _) => Err(Denial::NoMember),
+    }
+}
+
+/// Judges an admitted request of a client that is no admin by the etcd user with its name, if there is one. Returns
+/// whether the replicas must check its leases again.
+///
+/// # Errors
+/// The first need that the roles of the user do not allow.
+#[inline]
+pub fn admit_user(scope: Scope<'_>, name: &str, state: &StateMachine) -> Result<Verdict, Need> {
+    if state.users_limiting(name).is_none() {
+        return Ok(Verdict::Allowed);
+    }
+    let needs = scope.needs_of_user();
+    let has_lease = needs.iter().any(|need| matches!(need, Need::Lease(..)));
+    match needs.into_iter().find(|need| !state.user_allows(name, need)) {
+        Some(need) => Err(need),
+        None if has_lease => Ok(Verdict::DependsOnLeases),
+        None => Ok(Verdict::Allowed),
     }
 }
 

@@ -46,7 +46,7 @@ impl Replica {
     }
 
     /// Whether the state has an entry of the present term, and so everything that earlier leaders have committed.
-    pub(crate) fn has_applied_present_term(&self) -> bool {
+    pub fn has_applied_present_term(&self) -> bool {
         self.state.last().id.term == self.core.term()
     }
 

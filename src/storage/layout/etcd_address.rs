@@ -3,15 +3,43 @@
 
 use core::fmt;
 use core::str::FromStr;
+use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+
+use super::{FileError, files, replace_small};
+use crate::disk::{Disk as _, RealDisk};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct EtcdAddress {
     socket: SocketAddr,
     is_encrypted: bool,
+    /// No part of the text, because older versions must be able to read `node.yaml`: see `set_etcd_private`.
+    is_private: bool,
+}
+
+/// Whether the etcd port of the node in this directory is private.
+pub fn is_etcd_private(dir: &Path) -> bool {
+    // If in doubt, other users stay out.
+    files::ETCD_PRIVATE.path_in(dir).try_exists().unwrap_or(true)
+}
+
+/// Saves that for the node's next start.
+///
+/// # Errors
+/// The file could not be written or removed.
+pub fn set_etcd_private(dir: &Path, is_private: bool) -> Result<(), FileError> {
+    let path = files::ETCD_PRIVATE.path_in(dir);
+    if is_private {
+        return replace_small(path, b"The etcd port serves only the user who runs this node, and root.\n");
+    }
+    match RealDisk.remove(&path) {
+        Err(source) if source.kind() != ErrorKind::NotFound => Err(FileError::Io { path, source }),
+        _ => Ok(()),
+    }
 }
 
 /// Why a text is no such address.
@@ -36,8 +64,11 @@ impl EtcdAddressError {
 
 impl EtcdAddress {
     /// A free port that only programs on the same machine reach.
-    pub const FREE_LOOPBACK: EtcdAddress =
-        EtcdAddress { socket: SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0), is_encrypted: false };
+    pub const FREE_LOOPBACK: EtcdAddress = EtcdAddress {
+        socket: SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0),
+        is_encrypted: false,
+        is_private: false,
+    };
 
     pub fn socket(self) -> SocketAddr {
         self.socket
@@ -62,9 +93,20 @@ impl EtcdAddress {
         EtcdAddress { socket: SocketAddr::new(self.socket.ip(), port), ..self }
     }
 
+    /// Whether the port serves only the user who runs the node, and root.
+    pub fn is_private(self) -> bool {
+        self.is_private
+    }
+
+    #[must_use]
+    pub fn private_if(self, is_private: bool) -> EtcdAddress {
+        EtcdAddress { is_private, ..self }
+    }
+
     /// Whether `self` is what `wanted` asks for; a wanted port of 0 allows any.
     pub fn satisfies(self, wanted: EtcdAddress) -> bool {
-        self == wanted || wanted.port() == 0 && self.with_port(0) == wanted
+        let own = self.private_if(wanted.is_private);
+        own == wanted || wanted.port() == 0 && own.with_port(0) == wanted
     }
 
     /// The address for programs, as `etcdctl --endpoints` takes it. `advertise` is the address at which others find the
@@ -99,7 +141,9 @@ impl FromStr for EtcdAddress {
         let socket: SocketAddr = bare.parse().map_err(|_| EtcdAddressError::NoAddress)?;
         match (asked, socket.ip().is_loopback()) {
             (Some(false), false) => Err(EtcdAddressError::Plain { socket }),
-            (asked, is_loopback) => Ok(EtcdAddress { socket, is_encrypted: asked.unwrap_or(!is_loopback) }),
+            (asked, is_loopback) => {
+                Ok(EtcdAddress { socket, is_encrypted: asked.unwrap_or(!is_loopback), is_private: false })
+            }
         }
     }
 }

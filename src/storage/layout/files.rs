@@ -58,6 +58,7 @@ known_files! {
     PROCESS_LOG: Node "node.log" + suffix, "node-log", "the log of a node's process";
     EVENTS: Node "events.jsonl" + suffix, "node-events", "the node's events, in machine-readable form";
     KEEP_LOGS: Node "keep-logs", "keep-logs", "the size limit of the kept logs";
+    ETCD_PRIVATE: Node "etcd-private", "etcd-private", "the etcd port serves only the node's user and root";
     PROGRAM: Node "program.yaml", "program-file", "how the node starts your program";
     PROGRAM_STATE: Node "program", "program-directory", "the saved state of your program; rebuilt at each start";
     OLD_NODES: Node "old-nodes.json", "old-nodes", "the nodes of a replaced cluster that may return";

@@ -6,6 +6,8 @@
 //! | of the cluster's CA, issued for a declaration | the declared rights | refused |
 //! | of the company's CA | the declared rights | refused |
 //!
+//! A certificate from before the removal of its client also gets no more than that client had then.
+//!
 //! A certificate of a predecessor counts as one of the cluster's CA, if it was issued before the takeover.
 
 use raftctl_kv::api::clients::KnownClient;
@@ -13,7 +15,7 @@ use raftctl_raft::{ClusterId, Config};
 
 use super::BACKDATE_MINUTES;
 use super::client_ca::ClientCa;
-use super::declarations::Declarations;
+use super::declarations::{Declarations, Removal};
 use super::external::External;
 use super::facts::{CertificateFacts, authority_hash, expiry_of};
 use super::names::{ClientRole, NODE_ADMIN, Subject};
@@ -65,6 +67,8 @@ pub enum ClientRefusal {
     Revoked,
     #[error("{0} was removed from `clients:` in the cluster file")]
     Removed(String),
+    #[error("the certificate is older than a removal of {0} from `clients:`, so {0} needs a new one")]
+    OlderThanRemoval(String),
     #[error("{0} is not declared under `clients:` in the cluster file")]
     Undeclared(String),
     #[error("{0} is an admin, so a certificate of `client_ca` counts only if `certificate_name` names it")]
@@ -116,6 +120,7 @@ impl ClientRules {
         let own = Some(Rights::of_known(client)).filter(|_| !client.declared);
         let issued_s = client.issued_s.min(client.renewable_since_s.unwrap_or(i64::MAX));
         let rights = self.rights_of(&client.name, own, issued_s).ok()?;
+        let rights = within_removals(rights, self.removals_after(&client.name, None, issued_s))?;
         let mut known = client.clone();
         known.role = rights.role.to_string();
         known.prefixes = rights.prefixes;
@@ -126,6 +131,38 @@ impl ClientRules {
     /// # Errors
     /// The certificate gives no access now.
     pub fn judge(&self, certificate: &CertificateFacts) -> Result<Holder, ClientRefusal> {
+        let Holder { name, rights } = self.judge_by_name(certificate)?;
+        let removals = self.removals_after(&name, certificate.external.as_deref(), certificate.first_issued_s());
+        match within_removals(rights, removals) {
+            Some(rights) => Ok(Holder { name, rights }),
+            None => Err(ClientRefusal::OlderThanRemoval(name)),
+        }
+    }
+
+    /// Whether this is a certificate of the client `name` that a new one would not improve on: it is accepted, and no
+    /// removal limits it.
+    pub fn fully_accepts(&self, certificate: &CertificateFacts, name: &str) -> bool {
+        let holder = self.judge(certificate);
+        holder == self.judge_by_name(certificate) && holder.is_ok_and(|holder| holder.name == name)
+    }
+
+    /// The removals that limit a certificate of this time. One of the company's CA may have had another client name.
+    fn removals_after(&self, name: &str, external: Option<&External>, issued_s: i64) -> Vec<&Removal> {
+        let former = &self.declarations.former;
+        let mut removals: Vec<&Removal> = match external {
+            None => former.get(name).into_iter().flatten().collect(),
+            Some(external) => {
+                let all = former.iter().flat_map(|(name, removals)| removals.iter().map(move |one| (name, one)));
+                let own = all.filter(|(name, one)| external.has_name(one.certificate_name.as_ref().unwrap_or(name)));
+                own.map(|(_, one)| one).collect()
+            }
+        };
+        removals.retain(|removal| issued_s <= removal.removed_s);
+        removals
+    }
+
+    /// As `judge`, without the limits from earlier removals.
+    fn judge_by_name(&self, certificate: &CertificateFacts) -> Result<Holder, ClientRefusal> {
         let Subject::Client { name, .. } = &certificate.name.subject else { return Err(ClientRefusal::NotAClient) };
         // Old nodes that return know nothing of later revocations, and may issue certificates.
         if let Some(predecessor) = self.predecessor(certificate.name.cluster) {
@@ -151,7 +188,7 @@ impl ClientRules {
     ///
     /// # Errors
     /// The certificate gives no access now.
-    pub fn rights_of(&self, name: &str, own: Option<Rights>, issued_s: i64) -> Result<Rights, ClientRefusal> {
+    fn rights_of(&self, name: &str, own: Option<Rights>, issued_s: i64) -> Result<Rights, ClientRefusal> {
         let Declarations { clients, removed, is_unreadable, .. } = &self.declarations;
         if self.revocations.cover_name(name, issued_s, None) {
             return Err(ClientRefusal::Revoked);
@@ -174,10 +211,11 @@ impl ClientRules {
         }
     }
 
-    /// The issue time up to which certificates for this name are refused, in seconds since 1970.
+    /// The issue time up to which certificates for this name are refused or limited, in seconds since 1970.
     pub fn refused_until_s(&self, name: &str) -> Option<i64> {
         let revoked = self.revocations.0.iter().find(|(revoked, _)| revoked == name).map(|(_, until_s)| *until_s);
-        revoked.max(self.declarations.removed.get(name).copied())
+        let former = self.declarations.former.get(name).into_iter().flatten().map(|removal| removal.removed_s);
+        revoked.max(self.declarations.removed.get(name).copied()).max(former.max())
     }
 
     /// The client to which a certificate of the company's CA belongs.
@@ -202,6 +240,14 @@ impl ClientRules {
             None => ClientRefusal::Undeclared(super::external::listed(&external.names)),
         })
     }
+}
+
+/// What remains of these rights; none if that is nothing.
+fn within_removals(rights: Rights, removals: Vec<&Removal>) -> Option<Rights> {
+    removals.into_iter().try_fold(rights, |rights, removal| match removal.rights.as_ref()? {
+        former if rights.beyond(former).is_empty() => Some(rights),
+        former => rights.common(former).filter(|common| common.validate().is_ok()),
+    })
 }
 
 #[cfg(test)]
@@ -257,6 +303,47 @@ mod tests {
         ] {
             assert_eq!(judged(&rules(), &certificate), expected);
         }
+    }
+
+    /// The rules after these lists of clients, of which the first is stored text.
+    fn after(stored: &str, lists: &[&str], now_s: i64) -> ClientRules {
+        let declarations = lists.iter().fold(Declarations::from_text(stored), |before, list| {
+            before.changed(&before.change_to(&Declarations::from_text(&format!(r#"{{"clients":{{{list}}}}}"#))), now_s)
+        });
+        ClientRules { declarations, ..ClientRules::default() }
+    }
+
+    #[test]
+    fn a_certificate_from_before_a_removal_keeps_at_most_its_former_rights() {
+        let (reader, admin) = (r#""ann":{"role":"reader"}"#, r#""ann":{"role":"admin"}"#);
+        let (a, b) = (r#""ann":{"role":"client","prefixes":["a/"]}"#, r#""ann":{"role":"client","prefixes":["b/"]}"#);
+        let certificate = own(ClientRole::Reader, "ann", None, &[DECLARED]);
+        let now_s = certificate.issued_s();
+        for (lists, expected, is_full) in [
+            (&[reader, admin][..], "admin ann ", true),
+            (&[reader, "", admin], "reader ann ", false),
+            (&[admin, "", admin], "admin ann ", true),
+            (&[admin, "", a], "client ann a/", true),
+            (&[reader, "", a, "", admin], "reader ann a/", false),
+            (&[a, "", b], r#"OlderThanRemoval("ann")"#, false),
+        ] {
+            let rules = after("", lists, now_s);
+            assert_eq!((&*judged(&rules, &certificate), rules.fully_accepts(&certificate, "ann")), (expected, is_full));
+        }
+        let earlier = after("", &[reader, "", admin], now_s - 1);
+        assert_eq!((&*judged(&earlier, &certificate), earlier.refused_until_s("ann")), ("admin ann ", Some(now_s - 1)));
+        assert_eq!(judged(&earlier, &own(ClientRole::Reader, "ann", None, &[DECLARED, "renewable.1"])), "reader ann ");
+        let without_rights = after(&format!(r#"{{"removed":{{"ann":{now_s}}}}}"#), &[reader], now_s);
+        assert_eq!(judged(&without_rights, &certificate), r#"OlderThanRemoval("ann")"#);
+    }
+
+    #[test]
+    fn a_removal_limits_a_certificate_of_the_company_under_any_client_name() {
+        let company = Company::new();
+        let lists = [r#""ann":{"role":"reader"}"#, r#""new":{"role":"admin","certificate_name":"ann"}"#];
+        assert_eq!(judged(&after("", &lists, i64::MAX), &company.issue("ann", &[]).facts()), "reader new ");
+        let lists = [lists[0], "", r#""ann":{"role":"admin","certificate_name":"other"}"#];
+        assert_eq!(judged(&after("", &lists, i64::MAX), &company.issue("other", &[]).facts()), "admin ann ");
     }
 
     #[test]

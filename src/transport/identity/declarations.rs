@@ -17,6 +17,9 @@ pub const DECLARED_CLIENTS_MAX: usize = 400;
 /// Maximum size of the stored text. Each configuration entry repeats it, and so does the header of each snapshot.
 const TEXT_BYTES_MAX: usize = 256 * 1024;
 
+/// Maximum number of removals that are told apart for one name. Beyond that, the oldest two count as one.
+const REMOVALS_MAX: usize = 4;
+
 /// Longest `certificate_name`, in bytes.
 const CERTIFICATE_NAME_BYTES_MAX: usize = 512;
 
@@ -30,6 +33,10 @@ pub struct Declarations {
     /// certificates would count as those of undeclared clients.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub removed: BTreeMap<String, i64>,
+    /// The removals of each name, from the oldest on. They stay when the name is declared again. Version 0.6.0 ignores
+    /// this field, and drops it when it changes the declarations.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub former: BTreeMap<String, Vec<Removal>>,
     #[serde(skip_serializing_if = "ClientCa::is_empty")]
     pub client_ca: ClientCa,
     /// Whether the etcd port admits clients without a certificate, while its authentication is enabled.
@@ -51,6 +58,20 @@ pub struct Declaration {
     /// Size of the keys and values below its prefixes from which the client may add no data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quota_bytes: Option<u64>,
+}
+
+/// The removal of a client. Certificates from before it never get more rights than the client had then.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Removal {
+    /// In seconds since 1970.
+    pub removed_s: i64,
+    /// None if they are unknown, so that those certificates are refused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rights: Option<Rights>,
+    /// As in `Declaration`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate_name: Option<String>,
 }
 
 /// New values for parts of the declarations. Repeating it changes nothing, and it keeps what another admin has changed
@@ -140,15 +161,54 @@ impl Declarations {
         for (name, declaration) in &change.clients {
             if let Some(declaration) = declaration {
                 next.clients.insert(name.clone(), declaration.clone());
-                next.removed.remove(name);
-            } else if next.clients.remove(name).is_some() {
-                next.removed.retain(|_, removed_s| removed_s.saturating_add(REVOKED_FOR_S) >= now_s);
-                next.removed.insert(name.clone(), now_s);
+                if let Some(removed_s) = next.removed.remove(name) {
+                    let unknown =
+                        Removal { removed_s, rights: None, certificate_name: declaration.certificate_name.clone() };
+                    next.former.entry(name.clone()).or_insert_with(|| vec![unknown]);
+                }
+            } else if let Some(Declaration { rights, certificate_name, .. }) = next.clients.remove(name) {
+                next.note_removal(name, Removal { removed_s: now_s, rights: Some(rights), certificate_name });
             }
         }
         next.client_ca = change.client_ca.clone().unwrap_or(next.client_ca);
         next.etcd_password_login = change.etcd_password_login.unwrap_or(next.etcd_password_login);
+        // A renewable certificate lasts as long as its name is declared. Without that, it expires.
+        next.former.retain(|name, _| next.clients.contains_key(name) || next.removed.contains_key(name));
+        next.make_room();
         next
+    }
+
+    fn note_removal(&mut self, name: &str, removal: Removal) {
+        self.removed.retain(|_, removed_s| removed_s.saturating_add(REVOKED_FOR_S) >= removal.removed_s);
+        self.removed.insert(name.to_owned(), removal.removed_s);
+        let removals = self.former.entry(name.to_owned()).or_default();
+        removals.retain(|earlier| {
+            *earlier != Removal { removed_s: earlier.removed_s, ..removal.clone() }
+                || earlier.removed_s > removal.removed_s
+        });
+        removals.push(removal);
+        if removals.len() > REMOVALS_MAX {
+            let oldest = removals.remove(0);
+            let next = &mut removals[0];
+            next.removed_s = next.removed_s.max(oldest.removed_s);
+            next.rights = next.rights.take().zip(oldest.rights).and_then(|(one, other)| one.common(&other));
+        }
+    }
+
+    /// Forgets the rights of the clients that were removed first, so that they never stand in the way of a change. Their
+    /// certificates then stay refused.
+    fn make_room(&mut self) {
+        let mut excess_bytes = self.text().len().saturating_sub(TEXT_BYTES_MAX);
+        let mut removed = Vec::from_iter(&self.removed);
+        removed.sort_by_key(|(_, removed_s)| **removed_s);
+        for (name, _) in removed {
+            if excess_bytes > 0
+                && let Some(removals) = self.former.remove(name)
+            {
+                let text = serde_json::to_string(&removals).expect("removals are plain data");
+                excess_bytes = excess_bytes.saturating_sub(name.len() + text.len());
+            }
+        }
     }
 
     /// The change that replaces everything by `wanted`.
@@ -165,7 +225,12 @@ impl Declarations {
     #[must_use]
     pub fn only_for(&self, name: &str) -> Declarations {
         let own = self.clients.get(name).map(|declaration| (name.to_owned(), declaration.clone()));
-        Declarations { clients: own.into_iter().collect(), ..Declarations::default() }
+        let former = self.former.get(name).map(|removals| (name.to_owned(), removals.clone()));
+        Declarations {
+            clients: own.into_iter().collect(),
+            former: former.into_iter().collect(),
+            ..Declarations::default()
+        }
     }
 
     /// # Errors
@@ -201,16 +266,45 @@ mod tests {
     }
 
     #[test]
-    fn a_removal_is_remembered_until_the_name_returns_or_its_certificates_have_expired() {
+    fn a_removal_is_remembered_until_its_certificates_have_expired() {
         let declared = Declarations::default().changed(&declaring("shop", Some(ClientRole::Client)), 1);
         let removed = declared.changed(&declaring("shop", None), 2);
-        assert_eq!(removed.text(), r#"{"removed":{"shop":2}}"#);
+        assert_eq!(
+            removed.text(),
+            r#"{"removed":{"shop":2},"former":{"shop":[{"removed_s":2,"rights":{"role":"client"}}]}}"#
+        );
         assert_eq!(removed.changed(&declaring("shop", None), 3), removed, "a repeated request changes nothing");
-        assert_eq!(removed.changed(&declaring("shop", Some(ClientRole::Client)), 3), declared);
+        let again = removed.changed(&declaring("shop", Some(ClientRole::Client)), 3);
+        assert_eq!(again, Declarations { former: removed.former.clone(), ..declared });
         assert_eq!(Declarations::default().changed(&declaring("web", None), 3).text(), "");
         let web = removed.changed(&declaring("web", Some(ClientRole::Reader)), 3);
         let later = web.changed(&declaring("web", None), 3 + REVOKED_FOR_S);
         assert_eq!(later.removed.keys().collect::<Vec<_>>(), ["web"]);
+        assert_eq!(later.former.keys().collect::<Vec<_>>(), ["web"]);
+        let web = again.changed(&declaring("web", Some(ClientRole::Reader)), 3);
+        assert!(web.changed(&declaring("web", None), 3 + REVOKED_FOR_S).former.contains_key("shop"), "it may renew");
+    }
+
+    #[test]
+    fn removals_are_bounded_and_never_stand_in_the_way_of_a_change() {
+        let cycle = |before: Declarations, name: &str, prefixes: Vec<String>, now_s| {
+            let declaration = Declaration::new(Rights::new(ClientRole::Client, prefixes, false), None);
+            let change =
+                DeclarationChange { clients: [(name.to_owned(), Some(declaration))].into(), ..Default::default() };
+            before.changed(&change, now_s).changed(&declaring(name, None), now_s)
+        };
+        let one = (0..9).fold(Declarations::default(), |all, at| cycle(all, "shop", vec![format!("{at}/")], at));
+        assert_eq!((one.former["shop"].len(), &one.former["shop"][0].rights), (REMOVALS_MAX, &None));
+        let long = || Vec::from_iter((0..16).map(|number| format!("{number:0128}")));
+        let many = (0..125).fold(Declarations::default(), |all, at| cycle(all, &format!("c{at}"), long(), at));
+        assert_eq!(many.validate(), Ok(()));
+        assert!(many.removed.len() == 125 && !many.former.contains_key("c0") && many.former.contains_key("c124"));
+    }
+
+    #[test]
+    fn the_sample_with_removals_opens_whole() {
+        let text = include_str!("../../../tests/formats/declarations-with-removals.json").trim_end();
+        assert_eq!(Declarations::from_text(text).text(), text);
     }
 
     #[test]

@@ -55,7 +55,7 @@ use files::{
 pub use authority::{Authority, is_host};
 pub use client_ca::{ClientCa, ClientCaFacts};
 pub use client_rules::{ClientRefusal, ClientRules, Holder, OtherCas};
-pub use declarations::{DECLARED_CLIENTS_MAX, Declaration, DeclarationChange, Declarations};
+pub use declarations::{DECLARED_CLIENTS_MAX, Declaration, DeclarationChange, Declarations, Removal};
 pub use external::External;
 pub(crate) use external::has_own_common_name;
 pub use facts::{CertificateFacts, ISSUER_HASH_BYTES, authority_hash, authority_text};

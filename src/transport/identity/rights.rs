@@ -107,7 +107,7 @@ impl Rights {
         self.prefixes.is_empty() || self.prefixes.iter().any(|allowed| prefix.starts_with(allowed))
     }
 
-    fn may_back_up(&self) -> bool {
+    pub fn may_back_up(&self) -> bool {
         self.backups || self.role == ClientRole::Admin
     }
 }

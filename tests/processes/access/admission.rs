@@ -10,7 +10,7 @@ use raftctl::api::{
 };
 use raftctl::codec::client::{Question, WireAnswer, WireAsk, WireRequest, encode_query};
 use raftctl::raft::{Index, LogId, NodeId, Settings, SnapshotId};
-use raftctl::state_machine::{Command, Operation, StoreQuery, Update};
+use raftctl::state_machine::{Command, Operation, StoreQuery, StoreRequest, Update, UserChange};
 use raftctl::storage::layout::{NodeFile, identity_dir};
 use raftctl::transport::identity::{Authority, SigningRequest, Subject};
 use raftctl::transport::{Dialer, Identity};
@@ -60,7 +60,9 @@ fn requests(sender: &Identity, receiver: NodeId) -> Vec<(String, WireAsk)> {
         ("sign", Administration::Sign(Vec::new())),
         ("rotate the CA", Administration::Succeed),
     ];
+    let user_change = raftctl::client::encode_request(&StoreRequest::ChangeUsers(UserChange::TurnOff));
     let plain = [
+        ("change users", RequestBody::Write(user_change.into())),
         ("status", RequestBody::Status),
         ("metrics", RequestBody::Metrics),
         ("snapshot", RequestBody::Snapshot { at_least: Index(0) }),

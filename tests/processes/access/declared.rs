@@ -9,6 +9,7 @@ use crate::common::{Home, Reader, raftctl, wait_until};
 
 mod chains;
 mod company;
+mod etcd_users;
 mod passwords;
 mod quotas;
 mod requests;
@@ -66,6 +67,21 @@ fn an_edit_of_the_file_changes_the_rights_of_open_connections() {
     assert_prints(&mut shell, "raftctl get shop/a --identity shop", "E0303");
     assert_prints(&mut shell, "node_log", "shop was removed from `clients:`");
     assert_prints(&mut shell, "raftctl log show n1", "clients.shop {role: reader, prefixes: [shop/]} → off");
+}
+
+#[test]
+fn a_certificate_from_before_a_removal_gains_nothing_when_its_name_returns() {
+    let home = Home::new();
+    let mut shell = shell_with_file(&home, "nodes: 1");
+    let (reader, admin) = ("apply 'clients: {ann: {role: reader}}'", "apply 'clients: {ann: {role: admin}}'");
+    shell.ok(&format!("{reader} && raftctl cert issue --all && cp -a ann former && apply 'clients: {{}}' --yes"));
+    shell.ok(&format!("{reader} && raftctl scan --identity former"));
+    shell.ok(&format!("{admin} && raftctl scan --identity former"));
+    assert_prints(&mut shell, "raftctl put colour red --identity former", "E0304");
+    shell.ok("raftctl cert issue --all && raftctl put colour green --identity ann");
+    shell.ok("apply 'clients: {}' --yes");
+    shell.ok(&format!("{admin} && raftctl put colour blue --identity ann"));
+    assert_prints(&mut shell, "raftctl put colour red --identity former", "E0304");
 }
 
 #[test]

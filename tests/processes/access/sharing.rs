@@ -197,7 +197,7 @@ fn a_limited_identity_reaches_only_its_keys_on_the_etcd_port_of_a_follower() {
     assert_prints(
         &mut shell,
         "raftctl cert issue --role client --name wide --out wide",
-        "bypasses etcd authentication",
+        "gets the keys of the etcd user wide",
     );
 }
 

@@ -21,6 +21,29 @@ fn shell(home: &Home) -> Option<Reader> {
     Some(shell)
 }
 
+#[test]
+#[ignore = "thorough"]
+fn the_etcd_port_that_cluster_run_opens_unasked_serves_only_its_user_and_root() {
+    let home = Home::new();
+    let Some(mut shell) = shell(&home).filter(|_| has_program("curl")) else { return };
+    shell.ok(r#"served() { for user in 1000 0 1001; do
+        setpriv --reuid $user --regid $user --clear-groups curl -qsfm 60 -o /dev/null "$1/version" && echo -n "$user "
+    done; echo .; }; export -f served; mkfifo -m 666 running done"#);
+    let run = format!("{AS_USER} cluster run -q --nodes 1");
+    let wait = "-- sh -c 'echo $RAFTCTL_CLUSTER $RAFTCTL_HTTP >running; cat done'";
+    shell.ok(&format!("{run} {wait} & read -r name url <running"));
+    assert_eq!(shell.ok("served $url"), "1000 0 .");
+    shell.ok(&format!(
+        "export RAFTCTL_CLUSTER=$name; {AS_USER} cluster scale 2 --yes && {AS_USER} cluster restart --wait"
+    ));
+    let all = format!("for at in $({AS_USER} status -o json | grep -oP '\"etcd\": ?\"\\K[^\"]+'); do served $at; done");
+    assert_eq!(shell.ok(&all), "1000 0 .\n1000 0 .");
+    shell.ok("unset RAFTCTL_CLUSTER; : >done; wait");
+    shell.ok(&format!("{run} --etcd 127.0.0.1:0 {wait} & read -r name url <running"));
+    assert_eq!(shell.ok("served $url; : >done; wait"), "1000 0 1001 .");
+    assert_eq!(shell.ok("raftctl cluster run -q --nodes 1 -- bash -c 'served $RAFTCTL_HTTP'"), "1000 0 1001 .");
+}
+
 fn assert_is_not_called_damage(shell: &mut Reader, line: &str, fault: &str) -> String {
     let (printed, code) = shell.run(line);
     let said = printed.join("\n");

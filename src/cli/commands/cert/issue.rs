@@ -207,10 +207,11 @@ fn issue(context: &Context, arguments: &Args, name: &str, place: &Path) -> Resul
     if let (Some(directory), Some(_)) = (&arguments.ca, asked.role) {
         let grant = asked.grant(name, &Declarations::default())?;
         let identity = Order::new(arguments, name, &grant).sign_with(directory)?;
-        context.printer.note(match grant.rights.limit() {
-            Some(_) => "nodes before 0.3.0 reject this identity, and an etcd port without TLS does not limit it",
-            None => "if etcd authentication is enabled, this identity bypasses it over raftctl's own protocol",
-        });
+        if grant.rights.limit().is_some() {
+            context
+                .printer
+                .note("nodes before 0.3.0 reject this identity, and an etcd port without TLS does not limit it");
+        }
         let is_known = was_issued_here(context, identity.cluster(), name);
         let doubt = "with --ca, no cluster is asked for earlier certificates";
         if !is_known {
@@ -374,8 +375,8 @@ async fn explain_etcd_users(context: &Context, client: &mut Client, name: &str, 
     }
     match rights.role {
         ClientRole::Admin => printer.note(format_args!("as an admin, {name} bypasses etcd authentication")),
-        _ if rights.prefixes.is_empty() => printer.alert(format_args!(
-            "{name} bypasses etcd authentication: raftctl's own protocol gives it all keys; prefixes limit it"
+        _ if rights.prefixes.is_empty() => printer.note(format_args!(
+            "{name} gets the keys of the etcd user {name}; without that user, raftctl's own port gives it all keys"
         )),
         _ => printer.note(format_args!("on the etcd port, {name} also needs the permissions of an etcd user")),
     }

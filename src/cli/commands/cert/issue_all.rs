@@ -110,6 +110,5 @@ fn is_valid(facts: &CertificateFacts, name: &str, config: &Config, own: &Identit
     let rules = ClientRules::of(config);
     let has_issuer =
         has_issuer || rules.predecessor(facts.name.cluster).is_some() && config.trust.authorities.len() == 1;
-    let is_accepted = rules.judge(facts).is_ok_and(|holder| holder.name == name);
-    has_issuer && is_accepted && facts.not_after > jiff::Timestamp::now()
+    has_issuer && rules.fully_accepts(facts, name) && facts.not_after > jiff::Timestamp::now()
 }

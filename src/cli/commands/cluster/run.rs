@@ -42,7 +42,8 @@ Examples:
 RAFTCTL_CLUSTER is set for the command, so every raftctl in it uses the temporary cluster. So do etcd
 clients: ETCDCTL_ENDPOINTS lists the nodes, and RAFTCTL_HTTP is the URL of one for HTTP requests. Names and ports are
 generated, so several of these can run at the same time. etcdctl refuses --endpoints while that variable is set: to use
-other nodes, run `env -u ETCDCTL_ENDPOINTS etcdctl --endpoints ...`, or use --etcd off.
+other nodes, run `env -u ETCDCTL_ENDPOINTS etcdctl --endpoints ...`, or use --etcd off. On Linux, the default ports
+serve only you and root, unless you are root. With --etcd 127.0.0.1:0, they serve all users of this machine.
 
 The exit code is that of the command: 128 plus the signal number if it was killed by a signal, 127 if the program was
 not found.

@@ -7,8 +7,8 @@ use raftctl_raft::NodeId;
 use super::{WireAsk, decode_query};
 use crate::api::{Administration, CertifyRequest, Keys, MemberChange, Query, RequestBody, Right};
 use crate::codec::EntryError;
-use crate::codec::entry::decode_command;
-use crate::state_machine::{Access, KeyRange, Need};
+use crate::codec::entry::{LoggedWrite, decode_command};
+use crate::state_machine::{Access, KeyRange, Need, StoreRequest};
 
 #[derive(Clone, Copy, Debug)]
 pub struct Policy<'a> {
@@ -43,7 +43,10 @@ pub enum Senders<'a> {
 pub enum Scope<'a> {
     /// Nothing that a limited identity may not know.
     Public,
+    /// The whole cluster, but no key.
     Cluster,
+    /// The whole cluster with any of its keys, as in a backup or a story.
+    Everything,
     Key(&'a [u8]),
     Prefix(&'a [u8]),
     /// The keys and leases in this encoded command.
@@ -65,7 +68,7 @@ impl WireAsk {
     #[inline]
     pub fn policy(&self) -> Policy<'_> {
         use Effect::{EachTime, Idempotent, Nothing};
-        use Scope::{Cluster, Public};
+        use Scope::{Cluster, Everything, Public};
         use Senders::{Admins, BackupReaders, Leader, Members, Readers};
         let (kind, senders, scope, effect) = match self {
             WireAsk::Plain(body) => return policy_of(body),
@@ -77,11 +80,11 @@ impl WireAsk {
             }
             WireAsk::ProbeWitness { .. } => ("administration", Leader, Cluster, Nothing),
             WireAsk::CheckWitness => ("status", Readers, Public, Nothing),
-            WireAsk::Story(_) | WireAsk::ListClients => ("status", Readers, Cluster, Nothing),
+            WireAsk::Story(_) => ("status", Readers, Everything, Nothing),
+            WireAsk::ListClients => ("status", Readers, Cluster, Nothing),
             WireAsk::ShareClients(_) => ("status", Members, Cluster, Nothing),
             WireAsk::InjectFaults(_) => ("cut", Admins, Cluster, Nothing),
-            // The files of the log have all keys.
-            WireAsk::ReadFile(_) => ("snapshot", BackupReaders, Cluster, Nothing),
+            WireAsk::ReadFile(_) => ("snapshot", BackupReaders, Everything, Nothing),
         };
         Policy { kind, senders, scope, effect }
     }
@@ -94,7 +97,7 @@ fn policy_of(body: &RequestBody) -> Policy<'_> {
     use RequestBody::{
         Administer, Cut, Heal, Metrics, Read, Snapshot, SnapshotPart, Status, Traced, Transfer, Watch, Write,
     };
-    use Scope::{Cluster, Public};
+    use Scope::{Cluster, Everything, Public};
     use Senders::{Admins, AdminsAndHolder, AdminsAndNode, AdminsAndVoters, BackupReaders, Readers, Writers};
     let (senders, scope, effect) = match body {
         Write(command) | Traced(command) => (Writers, Scope::Command(command), EachTime),
@@ -107,7 +110,7 @@ fn policy_of(body: &RequestBody) -> Policy<'_> {
         // Every client must find the members and the leader.
         Status | Administer(Config) => (Readers, Public, Nothing),
         Metrics => (Readers, Cluster, Nothing),
-        Snapshot { .. } | SnapshotPart { .. } => (BackupReaders, Cluster, Nothing),
+        Snapshot { .. } | SnapshotPart { .. } => (BackupReaders, Everything, Nothing),
         Transfer { .. } | Administer(Succeed) => (Admins, Cluster, EachTime),
         Cut { .. } | Heal { .. } | Administer(Sign(_)) => (Admins, Cluster, Nothing),
         // A limited identity is never an admin, so it can only get a copy of its own certificate.
@@ -144,7 +147,23 @@ impl Senders<'_> {
 
 impl Scope<'_> {
     pub fn has_keys(self) -> bool {
-        !matches!(self, Scope::Public | Scope::Cluster)
+        !matches!(self, Scope::Public | Scope::Cluster | Scope::Everything)
+    }
+
+    /// Whether the request changes the users or roles of the etcd API.
+    pub fn changes_users(self) -> bool {
+        let Scope::Command(command) = self else { return false };
+        let Ok(LoggedWrite::Request(write)) = decode_command(command) else { return false };
+        matches!(write.request, StoreRequest::ChangeUsers(_))
+    }
+
+    /// What the etcd user of an identity must allow. A user limits only keys.
+    pub fn needs_of_user(self) -> Vec<Need> {
+        match self {
+            Scope::Cluster => Vec::new(),
+            Scope::Everything => vec![Need::to_read_all()],
+            _ => self.needs(),
+        }
     }
 
     /// What the prefixes of an identity must allow.
@@ -153,7 +172,7 @@ impl Scope<'_> {
         let anything = |_: EntryError| vec![Need::Cluster];
         match self {
             Scope::Public => Vec::new(),
-            Scope::Cluster => vec![Need::Cluster],
+            Scope::Cluster | Scope::Everything => vec![Need::Cluster],
             Scope::Key(key) => vec![Need::Keys(Access::Read, KeyRange::one(key))],
             Scope::Prefix(prefix) => vec![Need::Keys(Access::Read, KeyRange::prefix(prefix))],
             Scope::Command(command) => decode_command(command).map_or_else(anything, |write| write.needs()),

@@ -104,6 +104,11 @@ fn each_part_of_a_transaction_and_the_keys_of_its_leases_count() {
         TxnStep::Put(put)
     };
     apply(&mut machine, txn(Vec::new(), vec![leased("w", 1), leased("other", 2)])).expect("both leases are there");
+    let natively = |name: &str| {
+        let [own, other] = [1, 2].map(|id| Need::Renewal(vec![LeaseId(id)]));
+        [own, other, Need::Compaction, Need::to_read_all()].map(|need| machine.user_allows(name, &need))
+    };
+    assert_eq!(["ann", ROOT, "no user"].map(natively), [[true, false, false, false], [true; 4], [true; 4]]);
     let permit = |request: StoreRequest| machine.permit_request(ANN, &request);
     let compare = |key: &str| Compare::new(KeyRange::one(key), Relation::Equal, CompareTo::Version(0));
     let put = |key: &str| TxnStep::Put(Put::new(key, ""));
