@@ -13,7 +13,7 @@ use raftctl_kv::codec::text::values::item_of;
 use raftctl_kv::state_machine::{
     Command, Current, DeleteRange, KeyRange, LeaseId, LeaseInfo, Operation, Outcome, ProgramAnswer, Put, QueryResponse,
     RangeQuery, RangeResponse, Rejection, Step, StepResponse, StoreError, StoreQuery, StoreRequest, StoreResponse,
-    StoreResult, Transaction, TransactionOutcome, TransactionRejection, Txn, TxnStep, Update,
+    StoreResult, Transaction, TransactionOutcome, TransactionRejection, Txn, TxnPart, TxnStep, Update,
 };
 use raftctl_raft::{Index, Term};
 
@@ -327,7 +327,7 @@ impl DataRequest {
         matches!(self.body, Body::Store(StoreRequest::RenewLeases { .. }))
     }
 
-    /// Whether it is a compare-and-set, or a transaction with a condition.
+    /// Whether it is a compare-and-set, a transaction with a condition, or a put that needs its lease.
     pub fn has_condition(&self) -> bool {
         let is_cas = |command: &Command| matches!(command.operation, Operation::Cas { .. });
         match &self.body {
@@ -336,7 +336,11 @@ impl DataRequest {
                 !transaction.conditions.is_empty()
                     || transaction.all_steps().any(|step| matches!(step, Step::Write(command) if is_cas(command)))
             }
-            Body::Store(_) | Body::Read(_) | Body::Query { .. } => false,
+            Body::Store(request) => request
+                .parts()
+                .iter()
+                .any(|part| matches!(part, TxnPart::Step(TxnStep::Put(Put { lease: Some(_), .. })))),
+            Body::Read(_) | Body::Query { .. } => false,
         }
     }
 

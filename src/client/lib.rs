@@ -264,6 +264,11 @@ impl Client {
         self.router.limit_in_flight(count);
     }
 
+    /// Names the keys of `Footprint::lease` for an open call. The cluster must have listed them after it was submitted.
+    pub fn limit_to_keys(&mut self, token: u64, keys: &[Vec<u8>]) {
+        self.router.limit_to_keys(token, keys);
+    }
+
     /// Cancels the calls with a footprint from this token on, as soon as it is certain that they have had no effect.
     pub fn withdraw_from(&mut self, token: u64) {
         self.router.withdraw_from(token);

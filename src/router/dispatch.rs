@@ -6,7 +6,7 @@ use raftctl_raft::{NodeId, Time};
 
 use crate::order::{Path, Route};
 use crate::pending::is_long_poll;
-use crate::session::Session;
+use crate::session::{Numbered, Session};
 use crate::spare_links::KEPT_AFTER_USE;
 use crate::{Aim, Cause, ClientError, Environment, LAST_ATTEMPT_BEFORE, READ_ELSEWHERE_AFTER, Router};
 
@@ -49,13 +49,13 @@ impl<E: Environment> Router<E> {
     /// Returns the request with its node. Otherwise the request has ended, waits for an earlier one, or is unsent again.
     fn begin_attempt(&mut self, id: u64, leader: Option<NodeId>, now: Time) -> Option<(NodeId, WireRequest)> {
         let pending = self.slab.find(id)?;
-        let place = pending.place;
+        let (place, numbered) = (pending.place, pending.numbered);
         if pending.is_withdrawn(self.order.withdrawn_from) {
             self.finish(id, Err(ClientError::Unavailable(Cause::Cancelled)));
             return None;
         }
         let node = self.node_for(id, leader, now);
-        let route = place.and(node).map_or(Route::None, |node| self.route_through(node));
+        let route = place.and(node).map_or(Route::None, |node| self.route_through(node, numbered));
         let after = match place {
             Some(place) => self.order.predecessors(place, id, route)?,
             None => Vec::new(),
@@ -87,12 +87,16 @@ impl<E: Environment> Router<E> {
         }
     }
 
-    fn route_through(&self, node: NodeId) -> Route {
-        let session = self.session.as_ref();
+    /// A write that has a number stays in its session, even if the client has opened another one.
+    fn route_through(&self, node: NodeId, numbered: Option<Numbered>) -> Route {
+        let session = match (numbered, &self.session) {
+            (Some(numbered), _) => Some(numbered.session),
+            // The write gets no number yet.
+            (None, Some(present)) if !present.knows_time() => return Route::None,
+            (None, present) => present.as_ref().map(Session::id),
+        };
         match self.members.get(node) {
-            // No write gets a number yet.
-            _ if session.is_some_and(|session| !session.knows_time()) => Route::None,
-            Some(member) if member.checks_order => Route::Checked(Path { node, session: session.map(Session::id) }),
+            Some(member) if member.checks_order => Route::Checked(Path { node, session }),
             _ => Route::Unchecked,
         }
     }

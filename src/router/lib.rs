@@ -289,6 +289,15 @@ impl<E: Environment> Router<E> {
         self.order.active_max = Some(count);
     }
 
+    /// Names the keys of the lease of an open request. The cluster must have listed them after it was submitted.
+    pub fn limit_to_keys(&mut self, token: u64, keys: &[Vec<u8>]) {
+        for id in self.slab.select(|pending| pending.token == token && !pending.may_be_applied) {
+            if let Some(place) = self.slab.find(id).and_then(|pending| pending.place) {
+                self.order.limit_to_keys(place, keys);
+            }
+        }
+    }
+
     /// Cancels the ordered requests from this token on as soon as it is certain that they have had no effect.
     pub fn withdraw_from(&mut self, token: u64) {
         let from = self.order.withdrawn_from.map_or(token, |earlier| earlier.min(token));

@@ -20,7 +20,7 @@ use crate::pending::{REQUESTS_OPEN_MAX, Slab};
 use crate::session::{Numbered, Session};
 use claims::{Claims, LastWrites};
 pub use footprint::Footprint;
-use footprint::Kind;
+use footprint::{Claim, Kind, Name, name_of_attached_key, name_of_key};
 
 /// The open requests that keep their order.
 #[derive(Default)]
@@ -56,6 +56,8 @@ struct Request {
     progress: Time,
     /// The later requests that wait for this one.
     successors: Vec<u64>,
+    /// The keys that earlier open puts attach to its lease, which the cluster may not list yet.
+    attached: Vec<Name>,
 }
 
 #[derive(Clone, Copy)]
@@ -94,9 +96,25 @@ impl Order {
         self.active_count += 1;
         self.claims.insert(number, &footprint.claims);
         let timeout = deadline.since(now);
-        let request = Request { footprint, state: State::Unsent, timeout, progress: now, successors: Vec::new() };
+        let attached = footprint.lease.map_or_else(Vec::new, |id| {
+            self.claims.written_in(&Claim::attachments(false, id)).map(name_of_attached_key).collect()
+        });
+        let request =
+            Request { footprint, state: State::Unsent, timeout, progress: now, successors: Vec::new(), attached };
         self.requests.insert(number, Box::new(request));
         number
+    }
+
+    /// Lets a waiting request for a lease conflict only with that lease's keys, which the cluster has listed since `add`.
+    pub fn limit_to_keys(&mut self, number: u64, keys: &[Vec<u8>]) {
+        let request = self.requests.get_mut(&number).expect("the request is open");
+        if matches!(request.state, State::Waiting(_)) {
+            self.claims.remove(number, request.footprint.claims.clone());
+            request.footprint.limit_to_keys(keys.iter().map(|key| name_of_key(key)).chain(request.attached.drain(..)));
+            self.claims.insert(number, &request.footprint.claims);
+            self.woken.push_back(number);
+            self.wake_successors(number);
+        }
     }
 
     pub fn waiting_count(&self) -> usize {
@@ -151,7 +169,7 @@ impl Order {
 
     /// The revision that a stale read must see; none for other requests.
     pub fn revision_to_see(&self, number: u64) -> Option<Index> {
-        let Footprint { kind, claims } = &self.requests[&number].footprint;
+        let Footprint { kind, claims, .. } = &self.requests[&number].footprint;
         (*kind == Kind::StaleRead).then(|| self.last_writes.of(claims))
     }
 

@@ -48,6 +48,12 @@ impl Claims {
         }
     }
 
+    /// The single names in a range that open requests write.
+    pub fn written_in(&self, range: &Claim) -> impl Iterator<Item = &Name> {
+        let names = self.writing.single.range((range.first.clone(), 0)..).map(|(name, _)| name);
+        names.take_while(|name| range.contains(name))
+    }
+
     /// Adds the requests before `number` that conflict with its `claim`. The search ends at a write that covers the
     /// claim, because that write itself follows all earlier ones.
     pub fn find_conflicts(&self, number: u64, claim: &Claim, found: &mut Vec<u64>) {

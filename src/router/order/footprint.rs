@@ -4,13 +4,17 @@ use core::ops::Bound;
 use std::sync::Arc;
 
 use raftctl_kv::api::{Consistency, Keys};
-use raftctl_kv::state_machine::{Access, KeyRange, LeaseId, Need, StoreQuery, StoreRequest, Update};
+use raftctl_kv::state_machine::{
+    Access, KeyRange, LeaseId, Need, Put, StoreQuery, StoreRequest, TxnPart, TxnStep, Update,
+};
 
 /// The parts of the store that a request uses.
 #[derive(Clone, Debug)]
 pub struct Footprint {
     pub(super) kind: Kind,
     pub(super) claims: Vec<Claim>,
+    /// The lease whose keys it uses. Only the cluster knows those, so its last claim is one of all keys.
+    pub(super) lease: Option<LeaseId>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,6 +34,8 @@ pub(super) type Name = Arc<[u8]>;
 enum Space {
     Keys,
     Leases,
+    /// The id of a lease, followed by a key that a put attaches to it.
+    Attachments,
     Program,
 }
 
@@ -48,17 +54,24 @@ impl Footprint {
             Update::Command(command) => vec![Claim::one(true, Space::Keys, &command.key)],
             Update::Transaction(_) => Claim::of_needs(Need::of_update(&update.view())),
         };
-        Footprint { kind: Kind::Write, claims }
+        Footprint { kind: Kind::Write, claims, lease: None }
     }
 
     pub fn of_request(request: &StoreRequest) -> Footprint {
-        let claims = match request {
-            StoreRequest::GrantLease { id, .. } => vec![Claim::lease(true, *id)],
-            // Only the cluster knows which keys a lease has.
-            StoreRequest::RevokeLease { id } => vec![Claim::lease(true, *id), Claim::all(true, Space::Keys)],
-            request => Claim::of_needs(Need::of_request(request)),
+        let (claims, lease) = match request {
+            StoreRequest::GrantLease { id, .. } => (vec![Claim::lease(true, *id)], None),
+            StoreRequest::RevokeLease { id } => (Claim::lease_with_keys(true, *id), Some(*id)),
+            request => {
+                let mut claims = Claim::of_needs(Need::of_request(request));
+                for part in request.parts() {
+                    if let TxnPart::Step(TxnStep::Put(Put { key, lease: Some(id), .. })) = part {
+                        claims.push(Claim::one(true, Space::Attachments, &[&id.0.to_be_bytes(), &key[..]].concat()));
+                    }
+                }
+                (claims, None)
+            }
         };
-        Footprint { kind: Kind::Write, claims }
+        Footprint { kind: Kind::Write, claims, lease }
     }
 
     pub fn of_key_read(key: &[u8], consistency: Consistency) -> Footprint {
@@ -79,7 +92,11 @@ impl Footprint {
 
     pub fn of_query(query: &StoreQuery, consistency: Consistency) -> Footprint {
         let claims = match query {
-            StoreQuery::Leases { .. } => vec![Claim::all(false, Space::Leases), Claim::all(false, Space::Keys)],
+            StoreQuery::Leases { from, wants_keys: true, .. } => {
+                let read = Footprint::of_read(Claim::lease_with_keys(false, *from), consistency);
+                return Footprint { lease: Some(*from), ..read };
+            }
+            StoreQuery::Leases { .. } => vec![Claim::all(false, Space::Leases), Claim::all(false, Space::Attachments)],
             StoreQuery::Program { .. } => vec![Claim::all(false, Space::Program)],
             query => Claim::of_needs(Need::of_query(query)),
         };
@@ -92,8 +109,21 @@ impl Footprint {
         Footprint { kind: Kind::AwaitedWrite, ..self }
     }
 
+    /// The lease whose keys the request uses. Until `Router::limit_to_keys` names them, it conflicts with all keys.
+    pub fn lease(&self) -> Option<LeaseId> {
+        self.lease
+    }
+
+    /// Replaces the claim of all keys.
+    pub(super) fn limit_to_keys(&mut self, keys: impl Iterator<Item = Name>) {
+        if let Some(Claim { writes, .. }) = self.lease.take().and_then(|_| self.claims.pop()) {
+            self.claims.extend(keys.map(|first| Claim { writes, first, end: None }));
+        }
+    }
+
     fn of_read(claims: Vec<Claim>, consistency: Consistency) -> Footprint {
-        Footprint { kind: if consistency == Consistency::Stale { Kind::StaleRead } else { Kind::Read }, claims }
+        let kind = if consistency == Consistency::Stale { Kind::StaleRead } else { Kind::Read };
+        Footprint { kind, claims, lease: None }
     }
 
     pub(super) fn is_write(&self) -> bool {
@@ -119,18 +149,30 @@ impl Claim {
 
     /// None if the range is empty.
     fn keys(writes: bool, keys: &KeyRange) -> Option<Claim> {
+        Claim::range(writes, Space::Keys, keys)
+    }
+
+    fn range(writes: bool, space: Space, keys: &KeyRange) -> Option<Claim> {
         // A range of all keys begins at a zero byte, but some requests include the empty key in it.
         let first = if keys.key == [0] { &[][..] } else { &keys.key };
         let end = match keys.bounds()?.1 {
-            Bound::Included(key) => return Some(Claim::one(writes, Space::Keys, key)),
-            Bound::Excluded(end) => name(Space::Keys, end),
-            Bound::Unbounded => end_of(Space::Keys),
+            Bound::Included(key) => return Some(Claim::one(writes, space, key)),
+            Bound::Excluded(end) => name(space, end),
+            Bound::Unbounded => end_of(space),
         };
-        Some(Claim { writes, first: name(Space::Keys, first), end: Some(end) })
+        Some(Claim { writes, first: name(space, first), end: Some(end) })
     }
 
     fn lease(writes: bool, id: LeaseId) -> Claim {
         Claim::one(writes, Space::Leases, &id.0.to_be_bytes())
+    }
+
+    fn lease_with_keys(writes: bool, id: LeaseId) -> Vec<Claim> {
+        vec![Claim::lease(writes, id), Claim::attachments(writes, id), Claim::all(writes, Space::Keys)]
+    }
+
+    pub fn attachments(writes: bool, id: LeaseId) -> Claim {
+        Claim::range(writes, Space::Attachments, &KeyRange::prefix(id.0.to_be_bytes())).expect("a prefix has keys")
     }
 
     fn one(writes: bool, space: Space, key: &[u8]) -> Claim {
@@ -150,9 +192,17 @@ impl Claim {
         self.contains(&other.first) && other.end <= self.end
     }
 
-    fn contains(&self, name: &Name) -> bool {
+    pub fn contains(&self, name: &Name) -> bool {
         self.end.as_ref().map_or(self.first == *name, |end| (&self.first..end).contains(&name))
     }
+}
+
+pub(super) fn name_of_key(key: &[u8]) -> Name {
+    name(Space::Keys, key)
+}
+
+pub(super) fn name_of_attached_key(attachment: &Name) -> Name {
+    name_of_key(&attachment[1 + size_of::<LeaseId>()..])
 }
 
 fn name(space: Space, key: &[u8]) -> Name {

@@ -1,4 +1,4 @@
-//! A seeded model: leaders refuse writes, lose the end of their log and their connections, and get late requests.
+//! A seeded model: leaders refuse writes, lose the end of their log and their connections, get late requests, and end sessions.
 
 use core::time::Duration;
 use std::collections::{BTreeMap, VecDeque};
@@ -10,8 +10,8 @@ use raftctl_kv::api::{
 use raftctl_kv::codec::client::{WireAsk, WireRequest};
 use raftctl_kv::codec::entry::{decode_command, encode_store_request, encode_update, take_order};
 use raftctl_kv::state_machine::{
-    Applied, Command, DeleteRange, KeyRange, LeaseId, Operation, SessionLimits, StateMachine, StoreRequest, Txn,
-    TxnStep, Update,
+    Applied, Command, DeleteRange, KeyRange, LeaseId, Operation, Put, SessionLimits, StateMachine, StoreRequest, Txn,
+    TxnStep, Update, Written,
 };
 use raftctl_raft::{Index, NodeId, Term, Time};
 
@@ -23,6 +23,7 @@ const NODE: NodeId = NodeId(1);
 #[derive(Default)]
 struct Links {
     opened: Vec<u64>,
+    sessions: u128,
     requests: BTreeMap<u64, VecDeque<WireRequest>>,
 }
 
@@ -39,7 +40,8 @@ impl Environment for Links {
     }
 
     fn random(&mut self) -> u128 {
-        1
+        self.sessions += 1;
+        self.sessions
     }
 }
 
@@ -48,7 +50,7 @@ enum Line {
     Append(&'static str),
     Get(&'static str),
     DeletePrefix(&'static str),
-    Lease(StoreRequest),
+    Store(StoreRequest),
 }
 
 /// A client, and one node that stands for all leaders.
@@ -84,7 +86,7 @@ impl World {
         };
         let footprint = match line {
             Line::Get(key) => Footprint::of_key_read(key.as_bytes(), Consistency::Linearizable),
-            Line::Lease(request) => store(request),
+            Line::Store(request) => store(request),
             Line::DeletePrefix(prefix) => {
                 let step = TxnStep::DeleteRange(DeleteRange::new(KeyRange::prefix(*prefix)));
                 store(&StoreRequest::Txn(Txn::new(Vec::new(), vec![step], Vec::new())))
@@ -161,11 +163,24 @@ impl World {
         let Some((command, waiting)) = self.uncommitted.pop_front() else { return false };
         self.applied += 1;
         let applied = decode_command(&command).unwrap().apply(&mut self.machine, self.applied, 1, &command);
-        if let (Applied::Written(written), Some((link, id))) = (applied, waiting) {
-            let (revision, term) = (Index(written.revision), Term(written.term));
-            self.answer(link, id, Answer::Written { revision, term, outcome: written.outcome });
+        let answer = match applied {
+            Applied::Written(Written { revision, term, outcome }) => {
+                Answer::Written { revision: Index(revision), term: Term(term), outcome }
+            }
+            Applied::Discarded => Answer::Refused(Refused::Discarded),
+            Applied::SessionExpired => {
+                Answer::Refused(Refused::SessionExpired { log_time_ms: self.machine.log_time_ms() })
+            }
+        };
+        if let Some((link, id)) = waiting {
+            self.answer(link, id, answer);
         }
         true
+    }
+
+    fn end_sessions(&mut self) {
+        self.applied += 1;
+        self.machine.skip(self.applied, 2 * SessionLimits::default().lifetime_ms);
     }
 
     /// The next leader has only the first `kept` of the uncommitted entries.
@@ -182,7 +197,15 @@ impl World {
 
     /// The lines that complete in each round trip of a healthy leader, which takes `round_ms`.
     fn rounds(mut self, lines: &[Line], round_ms: u64) -> Vec<Vec<u64>> {
+        self.submit_all(lines);
+        self.remaining_rounds(round_ms)
+    }
+
+    fn submit_all(&mut self, lines: &[Line]) {
         (0..).zip(lines).for_each(|(token, line)| self.submit(token, line, Duration::from_secs(10)));
+    }
+
+    fn remaining_rounds(mut self, round_ms: u64) -> Vec<Vec<u64>> {
         let mut rounds = Vec::new();
         while self.router.open_requests() > 0 {
             self.run_client(0);
@@ -200,7 +223,7 @@ impl World {
 
 const KEYS: [&str; 3] = ["a1", "a2", "b"];
 
-/// Runs random lines under random faults. With `cancels`, the caller also gives up some of them.
+/// Runs random lines under random faults. With `cancels`, the caller also gives up some of them, and sessions end.
 fn run_with_faults(seed: u64, cancels: bool) -> (World, Vec<Line>) {
     let mut state = seed;
     let mut roll = |sides: u64| {
@@ -226,6 +249,7 @@ fn run_with_faults(seed: u64, cancels: bool) -> (World, Vec<Line>) {
             70 => world.change_leader(roll(4) as usize),
             71 => world.tell(world.link, LinkChange::Lost("it has broken".to_owned())),
             72..76 if cancels => world.router.cancel(roll(60)),
+            76 if cancels => world.end_sessions(),
             _ => world.run_client(roll(20)),
         }
     }
@@ -256,7 +280,7 @@ fn under_faults_every_result_is_that_of_running_the_lines_one_by_one() {
 }
 
 #[test]
-fn a_write_that_was_given_up_never_takes_effect_after_a_later_one() {
+fn no_write_takes_effect_after_a_later_one_even_if_it_was_given_up_or_its_session_has_ended() {
     for seed in 0..1_000 {
         let (world, _) = run_with_faults(seed, true);
         for value in KEYS.map(|key| world.value(key.as_bytes())) {
@@ -275,11 +299,20 @@ fn only_reads_and_writes_of_one_key_wait_for_each_other() {
 }
 
 #[test]
-fn a_revocation_concerns_all_keys_and_a_renewal_only_its_lease() {
-    let revoke = Line::Lease(StoreRequest::RevokeLease { id: LeaseId(1) });
-    let renew = |id| Line::Lease(StoreRequest::RenewLeases { ids: vec![LeaseId(id)] });
-    let lines = [Line::Get("a1"), revoke, Line::Get("b"), renew(1), renew(2)];
+fn a_revocation_concerns_all_keys_until_it_knows_its_own_and_a_renewal_only_its_lease() {
+    let revoke = Line::Store(StoreRequest::RevokeLease { id: LeaseId(1) });
+    let renew = |id| Line::Store(StoreRequest::RenewLeases { ids: vec![LeaseId(id)] });
+    let lines = [Line::Get("a1"), revoke.clone(), Line::Get("b"), renew(1), renew(2)];
     assert_eq!(World::new(true).rounds(&lines, 1), [vec![0, 4], vec![1, 3], vec![2]]);
+
+    let mut put = Put::new("a2", "v");
+    put.lease = Some(LeaseId(1));
+    let attach = Line::Store(StoreRequest::Txn(Txn::new(Vec::new(), vec![TxnStep::Put(put)], Vec::new())));
+    let mut world = World::new(true);
+    world.submit_all(&[attach, Line::Get("a1"), revoke, Line::Get("a1"), Line::Get("a2"), Line::Get("b")]);
+    world.run_client(0);
+    world.router.limit_to_keys(2, &[b"a1".to_vec()]);
+    assert_eq!(world.remaining_rounds(1), [vec![0, 1, 5], vec![2], vec![3, 4]]);
 }
 
 #[test]
@@ -288,7 +321,7 @@ fn a_queue_that_moves_outlasts_the_timeout_and_one_that_stands_does_not() {
     assert_eq!(World::new(true).rounds(&lines, 1_000).len(), 40);
 
     let mut world = World::new(true);
-    (0..).zip(&lines).for_each(|(token, line)| world.submit(token, line, Duration::from_secs(10)));
+    world.submit_all(&lines);
     (0..10).for_each(|_| world.run_client(1_000));
     assert_eq!(world.done.iter().filter(|completion| completion.result.is_err()).count(), 40);
 }

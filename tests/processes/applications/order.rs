@@ -87,6 +87,15 @@ fn a_queue_for_one_key_holds_up_nothing_else_and_a_failed_condition_stops_a_file
     pipe.send(&json!({"id": "stuck", "op": "get", "key": "a", "at_least": 1_000_000}));
     (1..=5).for_each(|id| pipe.send(&json!({"id": id, "op": "incr", "key": "a"})));
     assert_eq!(pipe.ask(&json!({"id": 6, "op": "put", "key": "b", "value": "1"}))["ok"], true);
+    for request in [
+        json!({"id": 6, "op": "grant", "lease": "2b", "ttl_ms": 600_000}),
+        json!({"id": 6, "op": "put", "key": "d", "value": "1", "lease": "2b"}),
+        json!({"id": 6, "op": "leases"}),
+        json!({"id": 6, "op": "leases", "lease": "2b"}),
+        json!({"id": 6, "op": "revoke", "lease": "2b"}),
+    ] {
+        assert_eq!(pipe.ask(&request)["ok"], true, "{request}");
+    }
     pipe.send(&json!({"id": "full", "op": "get", "key": "c", "at_least": 1_000_000}));
     assert_eq!(pipe.ask(&json!({"id": 7, "op": "renew", "lease": "2a"}))["found"], true);
     for target in [json!(2), json!("stuck")] {
@@ -95,6 +104,8 @@ fn a_queue_for_one_key_holds_up_nothing_else_and_a_failed_condition_stops_a_file
     }
     assert_eq!([1, 3, 4, 5].map(|id| pipe.answer_to(&json!(id))["value"].clone()), ["1", "2", "3", "4"]);
 
-    let ran = home.follow(r"printf 'incr a\ncas a 0 --expect 9\nput a 7\n' | raftctl submit -");
-    assert_eq!((ran.exit, home.ok(&["get", "a"]).stdout.trim()), (5, "5"), "{ran:?}");
+    for (failing, value) in [("cas a 0 --expect 9", "5"), ("put a 0 --lease 2b", "6")] {
+        let ran = home.follow(&format!(r"printf 'incr a\n{failing}\nput a 7\n' | raftctl submit -"));
+        assert_eq!((ran.exit, home.ok(&["get", "a"]).stdout.trim()), (5, value), "{ran:?}");
+    }
 }

@@ -8,11 +8,12 @@ use std::time::{Duration, Instant};
 
 use raftctl_client::view::ClusterReport;
 use raftctl_client::{
-    Call, Cause, Client, ClientError, ClientOptions, Completion, Done, Footprint, LockError, LockOptions,
-    REQUESTS_OPEN_MAX, ReplyKind,
+    Call, Cause, Client, ClientError, ClientOptions, Completion, DataReply, DataRequest, Done, Footprint, LockError,
+    LockOptions, REQUESTS_OPEN_MAX, ReplyKind,
 };
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::codec::text;
+use raftctl_kv::state_machine::LeaseId;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
@@ -73,6 +74,12 @@ const LINE_BYTES_MAX: usize = 96 * 1024 * 1024;
 /// Size of the lines of all open requests from which those that wait count for `--in-flight` too, in bytes.
 const READ_AHEAD_BYTES_MAX: usize = 64 * 1024 * 1024;
 
+/// Maximum number of open requests for the keys of a lease. Beyond it, a request for a lease counts as one for all keys.
+const LOOKUPS_MAX: usize = 256;
+
+/// Maximum number of open requests of the program.
+const OPEN_MAX: usize = REQUESTS_OPEN_MAX - LOOKUPS_MAX;
+
 /// Maximum number of open status requests: each has its own sockets.
 const STATUS_REQUESTS_MAX: usize = 16;
 
@@ -105,6 +112,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
             next_token: 0,
             line: 0,
             calls: Vec::new(),
+            lookups: BTreeMap::new(),
             status_requests: Vec::new(),
             watches: BTreeMap::new(),
             // Locks always follow the leader.
@@ -138,6 +146,8 @@ struct Pipe<'a> {
     line: u64,
     /// Calls that were read, but not submitted yet.
     calls: Vec<(Call, Option<Footprint>)>,
+    /// The pipe's own requests for the keys of a lease, by their tokens. Each has the token of the request that needs them.
+    lookups: BTreeMap<u64, (u64, ReplyKind)>,
     /// Status requests in progress, by token. Each has its own client, so that no other request waits for them.
     status_requests: Vec<(u64, StatusRequest<'a>)>,
     /// Watches by the token of the request that opened them. That request stays open as long as its watch.
@@ -252,8 +262,8 @@ impl<'a> Pipe<'a> {
         let waiting = if self.open_bytes < READ_AHEAD_BYTES_MAX { self.client.waiting() } else { 0 };
         match request {
             PipeRequest::Cancel { .. } => true,
-            PipeRequest::Data { request, .. } if request.is_renewal() => self.open.len() < REQUESTS_OPEN_MAX,
-            _ => self.open.len() < (self.limit + self.answered.len() + waiting).min(REQUESTS_OPEN_MAX),
+            PipeRequest::Data { request, .. } if request.is_renewal() => self.open.len() < OPEN_MAX,
+            _ => self.open.len() < (self.limit + self.answered.len() + waiting).min(OPEN_MAX),
         }
     }
 
@@ -300,7 +310,12 @@ impl<'a> Pipe<'a> {
         match line.request {
             PipeRequest::Data { request, hides_values } => {
                 let token = self.register(Open { reply: Some(request.reply_kind()), hides_values, ..open });
-                self.calls.push((request.to_call(token, Instant::now() + timeout), Some(request.footprint())));
+                let (deadline, footprint) = (Instant::now() + timeout, request.footprint());
+                let lease = footprint.lease();
+                self.calls.push((request.to_call(token, deadline), Some(footprint)));
+                if let Some(lease) = lease {
+                    self.look_up_keys(token, lease, deadline);
+                }
             }
             PipeRequest::Lock(options) => self.lock(open, options, timeout),
             PipeRequest::Watch { .. } if self.watches.len() >= WATCHES_MAX => {
@@ -315,6 +330,28 @@ impl<'a> Pipe<'a> {
             PipeRequest::Hello => self.print(&self.hello(&open.id)),
             PipeRequest::Ping => self.print(&json!({"id": open.id, "ok": true})),
             PipeRequest::Cancel { target } => self.cancel(&open.id, &target),
+        }
+    }
+
+    /// Asks for the keys of a lease if the request `token` may wait, because it would hold up all keys meanwhile.
+    fn look_up_keys(&mut self, token: u64, lease: LeaseId, deadline: Instant) {
+        self.submit();
+        if self.client.waiting() > 0 && self.lookups.len() < LOOKUPS_MAX {
+            let request = DataRequest::lease(lease);
+            self.calls.push((request.to_call(self.next_token, deadline), None));
+            self.lookups.insert(self.next_token, (token, request.reply_kind()));
+            self.next_token += 1;
+        }
+    }
+
+    /// Without a complete list, the request `token` goes on counting as one for all keys.
+    fn take_keys(&mut self, token: u64, reply: Result<DataReply, ClientError>) {
+        match reply.map(|reply| reply.result) {
+            Ok(Ok(Done::Lease(None))) => self.client.limit_to_keys(token, &[]),
+            Ok(Ok(Done::Lease(Some(lease)))) if lease.keys.len() as u64 == lease.key_count => {
+                self.client.limit_to_keys(token, &lease.keys);
+            }
+            _ => {}
         }
     }
 
@@ -386,6 +423,9 @@ impl<'a> Pipe<'a> {
     }
 
     fn complete(&mut self, completion: Completion) {
+        if let Some((token, kind)) = self.lookups.remove(&completion.token) {
+            return self.take_keys(token, completion.result.and_then(|reply| kind.read(reply)));
+        }
         if let Some(watch) = self.watches.remove(&completion.token) {
             return self.report_changes(watch, completion);
         }
