@@ -119,7 +119,7 @@ impl DataFile {
                     .fix((
                         "run requests in JSON Lines with ",
                         raftctl("pipe"),
-                        ", or write commands such as `incr KEY 5`",
+                        ", or write commands such as `incr KEY 5`\nif that column or field is ordinary data, rename it",
                     ))
             }
             ReadError::Listing => not_data::listing_failure(name),

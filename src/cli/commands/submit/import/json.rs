@@ -561,6 +561,8 @@ mod tests {
             (r#"{"id":1,"op":"put","key":"a","value":"1","ttl_ms":5000}"#, "1 a=1 for 5s"),
             (&format!("{put}\n{}", r#"{"op":"cas","key":"a","value":"2","expect":null}"#), "operation in line 2"),
             (r#"{"op":"incr","key":"a"}"#, "operation in line 1"),
+            (&format!("{put}\n{}", r#"{"op":"icnr","key":"a","value":"1"}"#), "operation in line 2"),
+            (r#"{"op":"put","key":"a","value":"1","expect":null}"#, "operation in line 1"),
             (r#"[{"id":1,"op":"delete","prefix":"a"}]"#, "operation in line 1"),
             (r#"{"op":"put","key":"a","value":"1","lease":"7"}"#, "operation in line 1"),
             (r#"{"then":[{"op":"delete","key":"a"}]}"#, "unsupported: it is a transaction"),

@@ -4,6 +4,7 @@
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::text::printable;
+use strsim::osa_distance;
 
 use super::rows::{NamedColumns, ReadError};
 use crate::text::export_format::{INCOMPLETE_SCHEMA, ITEM_SCHEMA, LEASE};
@@ -12,7 +13,7 @@ use crate::text::export_format::{INCOMPLETE_SCHEMA, ITEM_SCHEMA, LEASE};
 const OPERATION_COLUMNS: [&str; 6] = ["op", "operation", "action", "command", "cmd", "event"];
 
 /// The writes other than `put`, and what other tools call them.
-const WRITES: [&str; 16] = [
+const WRITES: [&str; 17] = [
     "append",
     "incr",
     "cas",
@@ -23,6 +24,7 @@ const WRITES: [&str; 16] = [
     "remove",
     "rm",
     "unset",
+    "add",
     "increment",
     "incrby",
     "decr",
@@ -36,6 +38,9 @@ const REQUESTS: [&str; 14] = [
     "get", "scan", "watch", "grant", "renew", "revoke", "leases", "lock", "holder", "call", "cancel", "status",
     "hello", "ping",
 ];
+
+/// Fields that would make a put more than a plain one.
+const PUT_OPTIONS: [&str; 4] = [LEASE, "expect", "expect_revision", "ttl"];
 
 /// Fields that together mark an output of raftctl that has no schema.
 const OUTPUTS: [&[&str]; 7] = [
@@ -65,7 +70,7 @@ pub fn listing_failure(name: &str) -> Failure {
 /// Whether `refuse` looks at the field with this name.
 pub fn is_telling(name: &str) -> bool {
     let others = ["schema", "value", "then", "else"];
-    let mut telling = OUTPUTS.into_iter().flatten().chain(&OPERATION_COLUMNS).chain(&others);
+    let mut telling = OUTPUTS.into_iter().flatten().chain(&OPERATION_COLUMNS).chain(&PUT_OPTIONS).chain(&others);
     telling.any(|telling| name.eq_ignore_ascii_case(telling))
 }
 
@@ -111,14 +116,18 @@ pub fn refuse(line: u64, fields: &[(&str, &str)], named: NamedColumns<'_>) -> Re
     for column in OPERATION_COLUMNS.into_iter().filter(|column| has_key || *column == "op") {
         let Some(word) = field(column) else { continue };
         let is_among = |words: &[&str]| words.iter().any(|other| word.eq_ignore_ascii_case(other));
-        if is_among(&WRITES) || column == "op" && is_among(&REQUESTS) {
+        let is_misspelled = || has_key && WRITES.iter().any(|write| write.len() > 3 && osa_distance(word, write) == 1);
+        if is_among(&WRITES) || column == "op" && (is_among(&REQUESTS) || is_misspelled()) {
             let cause = format!("its `{column}` is `{}`, and an import only puts", printable(word.as_bytes(), true));
             return Err(ReadError::Operation { line, cause });
         }
     }
     if field("op").is_some_and(|word| word.eq_ignore_ascii_case("put")) {
-        if field(LEASE).is_some_and(|lease| !["", "null"].contains(&lease)) {
-            return Err(ReadError::Operation { line, cause: "an import cannot attach a key to a lease".to_owned() });
+        // In a condition, `null` means that the key must be absent.
+        let is_set =
+            |name: &&str| field(name).is_some_and(|text| !text.is_empty() && (text != "null" || *name == "expect"));
+        if let Some(name) = PUT_OPTIONS.into_iter().find(is_set) {
+            return Err(ReadError::Operation { line, cause: format!("an import would ignore its `{name}`") });
         }
         if field("value").is_none() && named.value.is_none() {
             return Err(ReadError::invalid(line, "the put has no `value`"));

@@ -59,7 +59,7 @@ impl Write {
         let has_no_else = self.request.as_transaction().is_some_and(|transaction| transaction.otherwise.is_empty());
         if has_no_else && matches!(done, Done::Transaction(outcome) if outcome.branch == Branch::Otherwise) {
             return Err(Failure::new(Code::ConditionFailed, "the txn changed nothing")
-                .cause("a condition of `if` does not hold, and there is no `else`")
+                .cause("a condition of `if` does not hold, and there is no `else` step")
                 .fix("read the keys again, then decide"));
         }
         Ok(())
