@@ -167,10 +167,13 @@ fn restore_keys(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     // A relative time means a later moment in the next command.
     let is_time = matches!(arguments.moment.moment(), Some(Target::Time { .. }));
     let fixed = is_time.then(|| format!("--at index:{} instead of the time", found.state.loaded.meta.last.index));
+    // With --exact, an absent key is the state that was asked for.
+    let finds_nothing = restore.is_empty() && !exact;
+    let or_absent = |exit| if finds_nothing { Exit::Absent } else { exit };
     if is_preview {
         let shown = preview(context, arguments, &plan, as_of);
         fixed.inspect(|fixed| context.printer.note(format_args!("to restore exactly this moment, use {fixed}")));
-        return shown;
+        return shown.map(or_absent);
     }
     match Outcome::expected(&plan).risk(restore.is_empty(), is_foreign, arguments.moment.moment()) {
         Some(Risk::OnlyRemoves { removed }) => {
@@ -192,9 +195,7 @@ fn restore_keys(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         }
     });
     done.map_err(|failure| unfinished(failure, &outcome, fixed.as_deref()))?;
-    let exit = report(context, &outcome, as_of)?;
-    // With --exact, an absent key is the state that was asked for.
-    Ok(if restore.is_empty() && !exact { Exit::Absent } else { exit })
+    report(context, &outcome, as_of).map(or_absent)
 }
 
 /// Listens for interrupts. Reading a log cannot be cancelled, so an interrupt ends the process until the caller sets
