@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use raftctl_cluster::local::{LocalCluster, free_name};
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::{self, Source, name_after, starter};
-use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::advice::{raftctl, same_command};
 use raftctl_diagnostic::{Code, Exit, Failure};
 
 use crate::Context;
@@ -55,8 +55,9 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
         }
     };
     let directory = file.parent().unwrap_or(Path::new(""));
-    let cluster = match arguments.name.clone().or_else(|| name_in(file).filter(|_| !is_printed)) {
-        Some(name) => name,
+    let cluster = match &arguments.name {
+        Some(name) => name.clone(),
+        None if arguments.force && !is_printed && file.is_file() => name_in(file)?,
         None => name_after(&resolved(directory)?),
     };
     let content = starter(&cluster, usize::from(arguments.nodes));
@@ -76,9 +77,16 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
 }
 
 /// The name in an existing file. With another one, a Compose project would lose its volumes.
-fn name_in(file: &Path) -> Option<String> {
-    let spec = file.is_file().then(|| spec::read(&Source::File(file.to_owned()), None, &[]))?;
-    spec.ok().map(|spec| spec.cluster)
+fn name_in(file: &Path) -> Result<String, Failure> {
+    match spec::read(&Source::File(file.to_owned()), None, &[]) {
+        Ok(spec) => Ok(spec.cluster),
+        Err(_) => Err(Failure::new(Code::Usage, format!("cannot find the cluster's name in {}", file.display()))
+            .cause("it is not a valid cluster file")
+            .fix((
+                "give the name, which must stay the same if the cluster exists: ",
+                same_command().with("--name", "NAME"),
+            ))),
+    }
 }
 
 /// A path of the directory that ends with its name. The directory may not exist yet.

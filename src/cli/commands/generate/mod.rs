@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use raftctl_archive::access::Secrets;
 use raftctl_cluster::spec::{self, Source, Spec};
-use raftctl_diagnostic::{Exit, Failure};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_recovery::archives::unusable;
 use raftctl_storage::layout::EtcdAddress;
 use raftctl_transport::identity::GIT_IGNORE_FILE;
@@ -123,6 +123,7 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
             let options =
                 containers::Options { secret: &secret(&out, containers::COMPOSE_FILE), no_create, backup_files };
             let files = containers::compose(&spec, &options);
+            refuse_other_project(&out, &files[0].content)?;
             deliver_with_secret(context, &files, out, &[GIT_IGNORE_FILE, ".dockerignore"])?;
         }
         Command::Kubernetes(KubernetesArgs { file, image, secret: own, pods, no_create, out }) => {
@@ -216,10 +217,29 @@ fn notes(spec: &Spec, how: &str) -> Vec<String> {
     notes.into_iter().flatten().collect()
 }
 
+/// The text of the file that `--out` would replace; empty if there is none.
+fn replaced_text(out: &OutArgs, name: &str) -> String {
+    out.out.as_ref().and_then(|directory| std::fs::read_to_string(directory.join(name)).ok()).unwrap_or_default()
+}
+
 /// The secret of the file that `--out` would replace, so that the same command writes the same file.
 fn secret(out: &OutArgs, name: &str) -> String {
-    let earlier = out.out.as_ref().and_then(|directory| std::fs::read_to_string(directory.join(name)).ok());
-    containers::secret_in(&earlier.unwrap_or_default())
+    containers::secret_in(&replaced_text(out, name))
+}
+
+/// Compose names volumes after the project. Under another name, it would start an empty cluster.
+fn refuse_other_project(out: &OutArgs, content: &str) -> Result<(), Failure> {
+    let project = |text: &str| Some(text.lines().find_map(|line| line.strip_prefix("name: "))?.trim().to_owned());
+    match (project(&replaced_text(out, containers::COMPOSE_FILE)), project(content)) {
+        (Some(old), Some(new)) if out.force && old != new => {
+            Err(Failure::new(Code::Usage, format!("this would rename the Compose project {old} to {new}"))
+                .cause("the cluster would start empty, on new volumes")
+                .fix(format!(
+                    "write `cluster: {old}` in the cluster file; for a second cluster, use another directory"
+                )))
+        }
+        _ => Ok(()),
+    }
 }
 
 #[cfg(test)]
