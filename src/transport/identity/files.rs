@@ -45,11 +45,13 @@ pub(super) fn write_files(directory: &Path, files: &[(&str, Vec<u8>, u32)]) -> R
     File::open(directory).and_then(|directory| directory.sync_all()).map_err(|source| failed(directory, source))
 }
 
-/// Lists the private files in the `.gitignore` of their directory, also under their temporary names.
+/// Lists the private files in the `.gitignore` of their directory, also under their temporary names. Their certificates
+/// are listed too, or a clone would have half an identity.
 fn keep_out_of_git(directory: &Path, files: &[(&str, Vec<u8>, u32)]) -> Result<(), IdentityError> {
     let private = || files.iter().filter(|(.., mode)| *mode == PRIVATE_FILE_MODE).map(|(name, ..)| *name);
     let staged: Vec<String> = private().map(|name| staging_path(Path::new(name)).display().to_string()).collect();
-    let names: Vec<&str> = private().chain(staged.iter().map(String::as_str)).collect();
+    let listed = files.iter().map(|(name, ..)| *name).filter(|_| !staged.is_empty());
+    let names: Vec<&str> = listed.chain(staged.iter().map(String::as_str)).collect();
     let path = directory.join(GIT_IGNORE_FILE);
     match add_ignored(&path, &names) {
         // A renewal adds no file that git could stage, and its failure would lock the holder out.

@@ -72,6 +72,7 @@ fn git_stages_no_key_and_the_lists_of_the_user_keep_their_lines() {
     shell.ok("raftctl generate kubernetes raftctl.yaml --out own --secret mine");
     shell.ok("git init -q && git add -A");
     assert_eq!(shell.run("git grep --cached -l -e 'PRIVATE KEY' -e raftctl-secret-"), (vec![], 1));
+    assert_eq!(shell.ok("git ls-files app"), "app/.gitignore", "a clone has no part of an identity");
     shell.ok("git ls-files --error-unmatch raftctl.yaml Dockerfile own/demo.yaml");
     assert_eq!(shell.ok("grep -hv '^#' .gitignore .dockerignore | xargs"), "mine /compose.yaml mine /compose.yaml");
 }
@@ -85,6 +86,10 @@ fn a_compose_project_is_named_after_its_directory_and_keeps_that_name() {
     assert_eq!(shell.ok(project), r#"name: "my-shop""#);
     shell.ok("cd .. && mv My_Shop moved && cd moved && rm compose.yaml && raftctl config init --force");
     assert_eq!(shell.ok(project), r#"name: "my-shop""#);
+    assert_eq!(shell.run("echo 'clinets: {}' >>raftctl.yaml && raftctl config init --force").1, 2);
+    shell.ok("rm raftctl.yaml && raftctl config init");
+    assert_eq!(shell.run("raftctl generate compose raftctl.yaml --out . --force").1, 2);
+    shell.ok(r#"grep -x 'name: "my-shop"' compose.yaml"#);
 }
 
 #[test]
