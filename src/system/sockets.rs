@@ -100,7 +100,12 @@ fn owner_in_tables(from: SocketAddr, to: SocketAddr) -> io::Result<Option<u32>> 
         IpAddr::V4(ip) => SocketAddr::new(ip.to_ipv6_mapped().into(), address.port()),
         IpAddr::V6(_) => address,
     };
-    let owner = find(&proc_files::tcp_sockets(true)?, from, to);
+    let table = proc_files::tcp_sockets(true)?;
+    // A real table has at least the caller's own socket below its heading.
+    if table.lines().nth(1).is_none() {
+        return Err(io::Error::other("this system shows no sockets"));
+    }
+    let owner = find(&table, from, to);
     // Some machines have no IPv6.
     Ok(owner.or_else(|| find(&proc_files::tcp_sockets(false).ok()?, mapped(from), mapped(to))))
 }
