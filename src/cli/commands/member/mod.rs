@@ -56,7 +56,7 @@ Examples:
   raftctl token create --replace n2         for a dead node: replace it with a new one in a single step
 
 The node's process exits automatically. Its name can be reused, but its data cannot: a node always joins with a new
-directory. The disk of a removed voter still has the CA key: wipe it, or follow docs/emergencies/stolen-machine.md.")]
+directory. A removed node deletes its CA key. If its machine is lost, follow docs/emergencies/stolen-machine.md.")]
     Remove(CarefulArgs),
     /// Turn a learner into a voter
     Promote(PromoteArgs),
