@@ -327,6 +327,10 @@ fn syntax_error(origin: &str, text: &str, error: &serde_yaml::Error) -> SpecErro
         Some(YamlFault::UnknownAnchor) => {
             error.hint("`*NAME` repeats a value that is marked with `&NAME` earlier in the file")
         }
+        // Long lines get no correction above.
+        _ if text.lines().nth(place.line.saturating_sub(1)).is_some_and(|line| line.contains("${")) => {
+            error.hint("inside `[…]` or `{…}`, put a value with `${NAME}` in quotes")
+        }
         _ => error,
     }
 }
