@@ -11,6 +11,7 @@ trap '"$raftctl" cluster down --all -q 2>/dev/null || true; rm -rf "$RAFTCTL_HOM
 node=$RAFTCTL_HOME/demo/nodes/n1
 
 "$raftctl" cluster up -d -q --nodes 1
+# shellcheck disable=SC2016 # The inner shell expands them.
 seq -f 'c%g' 257 | xargs -P 8 -n 1 sh -c '"$0" cert revoke -q --timeout 60s "$1" 2>/dev/null || [ $? = 5 ]' "$raftctl"
 # A restore leaves out the 257 configurations in the log.
 "$raftctl" snapshot save "$RAFTCTL_HOME/.backup"

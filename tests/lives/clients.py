@@ -132,7 +132,7 @@ class Clients:
                 continue
             self.operator.insist(command, depth=1)
             if issued := re.search(r"--out (\S+)", command):
-                self.terminal.prepare(f"mv {issued[1]}/* {client.identity} && rmdir {issued[1]}")
+                self.terminal.prepare(f"mv {issued[1]}/* {client.identity} && rm -r {issued[1]}")
             self.restart(client)
 
     def restart(self, client: Client) -> None:
