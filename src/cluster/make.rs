@@ -112,12 +112,14 @@ pub struct Backup {
     pub takeover: Takeover,
     /// Whether it was built from an archive whose leader had other keys.
     pub is_unverified: bool,
+    /// Whether its source is known to lack acknowledged writes.
+    pub lacks_writes: bool,
 }
 
 impl Backup {
     /// The backup for a copy.
     pub fn new(cluster_id: ClusterId, loaded: Loaded) -> Backup {
-        Backup { cluster_id, loaded, takeover: Takeover::default(), is_unverified: false }
+        Backup { cluster_id, loaded, takeover: Takeover::default(), is_unverified: false, lacks_writes: false }
     }
 
     /// What its configuration says about clients.

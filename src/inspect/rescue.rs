@@ -155,7 +155,6 @@ pub fn rescue_at(
         return Err(RescueError::NoState { damage: report.members.iter().flat_map(of_member).collect() });
     };
     passwords::settle(&evidence, &chain, &mut outcome, &mut report);
-    passwords::note_lost_authentication(&chain, &outcome, &mut report);
     verdict::Case { sources, evidence: &evidence, chain: &chain, outcome: &outcome, until }.judge(&mut report);
     let compacted_to = outcome.database.store.compacted_to.max(1);
     oversized::remove(&evidence, &mut outcome)?;

@@ -161,7 +161,6 @@ def run(folder, program, seed, requests):
         # etcd 3.4 logs no hashes, so only a database has the passwords.
         lacks_hashes = source != member and "no-password" in kinds
         kinds -= {"no-password"} if lacks_hashes else set()
-        content.is_on |= report["is_auth_disabled"]
         differences = expected.differences(content)
         # Nor does such a log show whether a new password was refused. That may cause a doubt, but no difference.
         kinds -= {"uncertain-entries"} if lacks_hashes and not differences else set()

@@ -118,7 +118,7 @@ pub(super) fn check<'r>(
     }
     // etcd refuses to enable authentication without the user root, and lets only that role disable it.
     let has_root = store.users.users().get("root").is_some_and(|root| root.is_root());
-    if (has_root || store.users.is_on()) && !outcome.is_rewound && !report.is_auth_disabled {
+    if (has_root || store.users.is_on()) && !outcome.is_rewound && report.root_password.is_none() {
         let may_end_so = |(is_on, user): &(bool, String)| {
             *is_on == store.users.is_on() || (!is_on && store.users.permit_all(user).is_err())
         };

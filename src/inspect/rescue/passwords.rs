@@ -3,7 +3,10 @@
 //! In a rolling upgrade, etcd 3.5 logs only the hash. A member of 3.4 ignores it and hashes the empty password, and keeps
 //! that hash after its own upgrade.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use raftctl_kv::state_machine::{User, UserChange, Users};
+use ring::rand::{SystemRandom, generate};
 
 use super::super::etcd_member::{Action, Store};
 use super::chain::{Chain, leading_to};
@@ -18,11 +21,15 @@ const PREFIX_BYTES: usize = 7;
 /// Highest cost of a hash that is checked. It takes about a second, and each step doubles that.
 const COST_MAX: u32 = 14;
 
-/// Notes that a result from single pages is open to everyone, although the log shows authentication.
-pub(super) fn note_lost_authentication(chain: &Chain, outcome: &Outcome, report: &mut Report) {
-    if report.pages.is_none() || outcome.database.store.users.is_on() || report.is_auth_disabled {
-        return;
-    }
+/// Cost of a new hash, as in etcd.
+const COST: u32 = 10;
+
+/// The name of etcd's administrator, and of its role.
+const ROOT: &str = "root";
+
+/// Whether authentication may have been on, although a result from single pages does not say so.
+fn has_lost_authentication(chain: &Chain, report: &Report) -> bool {
+    let Some(pages) = &report.pages else { return false };
     let was_on = chain.entries.iter().rev().filter(|entry| entry.is_guard).find_map(|entry| {
         let request = entry.request();
         match request.action {
@@ -31,10 +38,9 @@ pub(super) fn note_lost_authentication(chain: &Chain, outcome: &Outcome, report:
             _ => (request.auth_revision > 0).then_some(true),
         }
     });
-    if was_on == Some(true) {
-        report.is_auth_disabled = true;
-        report.add_reason(ReasonKind::NoPassword, "the users are lost, so AUTHENTICATION IS DISABLED in the result");
-    }
+    // A logged write without a user shows that it was off.
+    let has_write = chain.entries.iter().any(|entry| !entry.puts.is_empty());
+    was_on.unwrap_or(!has_write && pages.damaged_buckets.iter().any(|bucket| bucket == "auth"))
 }
 
 /// Takes missing hashes from databases, corrects damaged ones from the log, and prevents a lock-out.
@@ -100,24 +106,37 @@ pub(super) fn settle(evidence: &Evidence<'_>, chain: &Chain, outcome: &mut Outco
             report.unchecked_passwords.push(name.clone());
         }
     }
-    let numbers = prevent_lock_out(before, users.get("root"), report);
-    outcome.database.store.users = Users::restore(numbers, users, before.roles().clone());
+    let settled = Users::restore(before.numbers(), users, before.roles().clone());
+    outcome.database.store.users = with_working_root(settled, chain, report);
 }
 
-/// Reports lost passwords. Returns the numbers of the users, with authentication off if root could not log in.
-fn prevent_lock_out(before: &Users, root: Option<&User>, report: &mut Report) -> [u64; 3] {
+/// Reports lost passwords, and replaces that of root if it could not log in.
+fn with_working_root(settled: Users, chain: &Chain, report: &mut Report) -> Users {
     let can_log_in = |root: &User| root.is_root() && root.password_hash.as_deref().is_none_or(is_hash);
-    let mut numbers = before.numbers();
-    if before.is_on() && !root.is_some_and(can_log_in) {
-        (numbers[0], report.is_auth_disabled) = (0, true);
-        report.add_reason(
-            ReasonKind::NoPassword,
-            "the password of root is lost, so AUTHENTICATION IS DISABLED in the result",
-        );
-    } else if !report.without_password.is_empty() {
+    let needs_new_root = match settled.is_on() {
+        true => !settled.users().get(ROOT).is_some_and(can_log_in),
+        false => has_lost_authentication(chain, report),
+    };
+    if !needs_new_root && !report.without_password.is_empty() {
         report.add_reason(ReasonKind::NoPassword, "the passwords of some users are lost");
     }
-    numbers
+    if needs_new_root { with_new_root(&settled, report) } else { settled }
+}
+
+/// The users with authentication on, and a random password for root. So the result is neither open nor unusable.
+fn with_new_root(before: &Users, report: &mut Report) -> Users {
+    let random = || generate::<[u8; 16]>(&SystemRandom::new()).expect("the system has random numbers").expose();
+    // With a dash at its start, a command would take it for an option.
+    let password = format!("r{}", URL_SAFE_NO_PAD.encode(random()));
+    let hash = bcrypt::hash_with_salt(&password, COST, random()).expect("the cost is valid");
+    let mut users = before.users().clone();
+    let root = users.entry(ROOT.to_owned()).or_default();
+    root.password_hash = Some(hash.format_for_version(bcrypt::Version::TwoA).into_bytes());
+    root.roles.insert(ROOT.to_owned());
+    report.root_password = Some(password);
+    report.add_reason(ReasonKind::NoPassword, "the users or the password of root are lost, so root has a new password");
+    let [_, revision, on_since] = before.numbers();
+    Users::restore([1, revision.max(1), on_since], users, before.roles().clone())
 }
 
 /// The hashes of a user in the databases between which and entry `last` the password has not changed.

@@ -42,8 +42,8 @@ pub struct Report {
     pub without_password: Vec<String>,
     /// Users whose password no checksum, log or second member confirms.
     pub unchecked_passwords: Vec<String>,
-    /// Whether authentication was on, and is off in the result because root could not log in.
-    pub is_auth_disabled: bool,
+    /// The random password that root has in the result, if its own or the users are lost.
+    pub root_password: Option<String>,
     /// The revision up to which the result has no history although etcd had, because of the settings or a value above 16 MiB.
     pub history_cut_to: Option<u64>,
     /// What single pages of broken databases have given; null if they were not needed.

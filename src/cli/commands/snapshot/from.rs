@@ -24,7 +24,7 @@ use serde::Serialize;
 use super::save::{SaveArgs, end_rescue};
 use crate::Context;
 use crate::base::files::check_output_file;
-use crate::connection::backup::rescued::{explain, members_at, read, verdict};
+use crate::connection::backup::rescued::{explain, members_at, print_root_password, read, verdict};
 use crate::terminal::progress::with_spinner;
 use crate::text::words::counted;
 
@@ -73,6 +73,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs) -> Result<Exit, Failu
     let publish = if arguments.force { publish } else { publish_new };
     publish(temporary.path(), place).map_err(|error| unwritable(place, &error))?;
     explain(context, &rescued.report, target);
+    print_root_password(context, &rescued.report);
     if !matches!(target, Target::End) {
         context
             .printer
@@ -90,8 +91,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs) -> Result<Exit, Failu
         return outcome;
     }
     let (keys, verdict) = (counted(rescued.report.keys, "key"), verdict(&rescued.report));
-    let open = if rescued.report.is_auth_disabled { ", authentication disabled" } else { "" };
-    context.printer.line(format_args!("saved {path}: {keys}, {file_bytes} bytes, {verdict}{open}"))?;
+    context.printer.line(format_args!("saved {path}: {keys}, {file_bytes} bytes, {verdict}"))?;
     let file = quoted_path(place);
     context
         .printer

@@ -67,7 +67,7 @@ With -o json, `reasons` says why a rescue of etcd is not complete. Unless anothe
   left-out             the database predates a restore, so later writes are only listed;
                        add a member or a later backup
   v2-keys              a backup cannot hold keys of the v2 API; write them again
-  no-password          passwords are lost; if root's is among them, authentication is disabled
+  no-password          passwords are lost; if root's is among them, the report has a new one
   no-majority          too few logs are intact;
                        after --force-new-cluster, rescue the removed members separately
   older-copies         the cluster went on after these logs; stop all members, and copy them again

@@ -123,10 +123,14 @@ pub fn read_as_backup(
     target: Target,
     settings: &Settings,
 ) -> Result<Backup, Failure> {
-    read_with_warnings(context, paths, target, settings).map(|(backup, _)| backup)
+    let rescued = read(context, &members_at(paths)?, target, settings)?;
+    explain(context, &rescued.report, target);
+    print_root_password(context, &rescued.report);
+    Ok(backup(rescued, settings))
 }
 
-/// As `read_as_backup`, with the reasons why the result may be incomplete. They are printed already.
+/// As `read_as_backup` for a command that takes only keys, with the reasons why they may be incomplete. Those are
+/// printed already.
 pub fn read_with_warnings(
     context: &Context,
     paths: &[PathBuf],
@@ -152,7 +156,9 @@ fn backup(rescued: Rescued, settings: &Settings) -> Backup {
         link: 0,
         log_bytes: 0,
     };
-    Backup::new(ETCD_CLUSTER, Loaded { meta, settings: settings.clone(), image: rescued.state })
+    let lacks_writes = rescued.report.verdict == Verdict::LacksWrites;
+    let loaded = Loaded { meta, settings: settings.clone(), image: rescued.state };
+    Backup { lacks_writes, ..Backup::new(ETCD_CLUSTER, loaded) }
 }
 
 /// The verdict in words.
@@ -258,22 +264,24 @@ fn explain_passwords(context: &Context, report: &Report) {
             names(&report.unchecked_passwords)
         ));
     }
-    if !report.without_password.is_empty() {
+    let is_replaced = |name: &String| name == "root" && report.root_password.is_some();
+    let locked: Vec<String> = report.without_password.iter().filter(|name| !is_replaced(name)).cloned().collect();
+    if !locked.is_empty() {
         printer.warning(format_args!(
-            "these users have no password, because etcd 3.4 logs no hashes: {}; set each with `etcdctl user passwd NAME`",
-            names(&report.without_password)
+            "these users cannot log in, because etcd 3.4 logs no hashes: {}; give each a password with \
+             `etcdctl --user root user passwd NAME`",
+            names(&locked)
         ));
     }
-    if report.is_auth_disabled {
-        printer.warning(
-            "AUTHENTICATION IS DISABLED, so anyone can read and write. Before clients connect to the restored \
-             cluster, run:",
-        );
-        if !report.without_password.iter().any(|name| name == "root") {
-            printer.warning("  etcdctl user add root; etcdctl user grant-role root root");
-        }
-        printer.warning("  etcdctl user passwd root");
-        printer.warning("  etcdctl auth enable");
+}
+
+/// Prints the new password of root, if it has one. No option hides it, because there is no other copy.
+pub fn print_root_password(context: &Context, report: &Report) {
+    if let Some(password) = &report.root_password {
+        context.printer.alert(format_args!(
+            "authentication is enabled, and this rescue has given root the password {password}\n\
+             after the restore, change it with `etcdctl --user root user passwd root`, and add any lost users"
+        ));
     }
 }
 
@@ -307,7 +315,7 @@ fn explain_pages(context: &Context, pages: &PagesReport) {
         printer.warning("some leases are lost: their keys will not expire, and stay until they are deleted");
     }
     if pages.damaged_buckets.iter().any(|bucket| bucket.starts_with("auth")) {
-        printer.warning("users or roles may be lost: create them again before clients connect");
+        printer.warning("users or roles may be lost: create them again");
     }
 }
 
