@@ -164,9 +164,14 @@ impl ChosenState {
         self.doubts.iter().any(|doubt| matches!(doubt, Doubt::OtherState { .. }))
     }
 
+    /// Whether acknowledged writes are known to be missing.
+    pub fn lacks_writes(&self) -> bool {
+        self.doubts.iter().any(|doubt| matches!(doubt, Doubt::LacksWrites { .. }))
+    }
+
     pub fn into_backup(self) -> Backup {
-        let is_unverified = self.is_unverified();
-        Backup { is_unverified, ..Backup::new(self.state.cluster_id, self.state.loaded) }
+        let (is_unverified, lacks_writes) = (self.is_unverified(), self.lacks_writes());
+        Backup { is_unverified, lacks_writes, ..Backup::new(self.state.cluster_id, self.state.loaded) }
     }
 }
 

@@ -284,10 +284,16 @@ def root_is_never_locked_out(etcd, folder):
     report, content = rescue(folder, "m0/member/wal")
     # Only etcd 3.4 logs no hashes.
     if report["without_password"]:
-        assert (report["verdict"], report["is_auth_disabled"], content.is_on) == ("lacks-writes", True, False), report
-        etcd.restore(f"{folder}/rescued.db").do("auth/user/changepw", {"name": "root", "password": "secret"})
-        etcd.do("auth/enable", {})
-        log_in(etcd, "root")
+        assert (report["verdict"], content.is_on) == ("lacks-writes", True), report
+        assert_only_root_gets_in(etcd, folder, report)
+
+
+def assert_only_root_gets_in(etcd, folder, report):
+    etcd.restore(f"{folder}/rescued.db")
+    assert "header" not in etcd.ask("kv/range", {"key": coded("k")})
+    token = etcd.do("auth/authenticate", {"name": "root", "password": report["root_password"]})["token"]
+    etcd.do("auth/user/changepw", {"name": "root", "password": "secret"}, token)
+    etcd.do("kv/put", {"key": coded("k")}, log_in(etcd, "root"))
 
 
 @case
@@ -916,12 +922,15 @@ def no_option_hides_that_a_database_alone_may_lack_writes(etcd, folder):
 
 
 @case
-def a_result_without_the_users_says_that_it_is_open(etcd, folder):
+def a_result_without_the_users_is_closed_and_restored_only_on_request(etcd, folder):
     root, _ = enable_authentication(restored(etcd))
     etcd.do("kv/put", {"key": coded("k")}, root)
     etcd.stop()
     os.remove(f"{folder}/m0/{DATABASE}")
-    assert rescue(folder, "m0")[0]["is_auth_disabled"]
+    done = raftctl(folder, "cluster", "up", "-d", "--restore", "m0", "-q")
+    assert done.returncode == 2 and "lacks acknowledged writes" in done.stderr, done
+    assert "given root the password" in done.stderr, done
+    assert_only_root_gets_in(etcd, folder, rescue(folder, "m0")[0])
 
 
 def listed(folder, *words):

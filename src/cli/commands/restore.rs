@@ -25,7 +25,7 @@ use crate::base::{facts, threads};
 use crate::connection::archives::KeyArgs;
 use crate::connection::backup::rescued::read_with_warnings;
 use crate::connection::backup::{file_or_stdin, read_for_cluster, read_label, warning_for_file};
-use crate::connection::earlier_state::{MomentArgs, in_cluster, print_doubts};
+use crate::connection::earlier_state::{LACKS_WRITES, MomentArgs, in_cluster, print_doubts};
 use crate::connection::remote;
 use crate::processes::interrupt::Interrupt;
 use crate::targets::selection;
@@ -89,7 +89,7 @@ pub struct Args {
     #[arg(long, requires = "dry_run")]
     pub values: bool,
 
-    /// Skip the confirmations of --exact: if none of the keys existed then, and for another cluster's keys
+    /// Skip the confirmations, such as that for a source that lacks writes
     #[arg(long)]
     pub yes: bool,
 
@@ -130,7 +130,7 @@ fn restore_keys(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let (keys, exact, is_preview) = (wanted(arguments)?, arguments.exact, arguments.dry_run);
     let (mut interrupt, is_writing) = listen(context)?;
     let mut warnings = Vec::new();
-    let found = earlier_state(context, arguments, &keys, &mut warnings)?;
+    let (found, lacks_writes) = earlier_state(context, arguments, &keys, &mut warnings)?;
     selection::print_cluster_unless_named(context);
     context.printer.note(format_args!("as of {}, from {}", found.position(), found.from));
     warnings.extend(print_doubts(context, &found));
@@ -172,16 +172,8 @@ fn restore_keys(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         fixed.inspect(|fixed| context.printer.note(format_args!("to restore exactly this moment, use {fixed}")));
         return shown;
     }
-    match Outcome::expected(&plan).risk(restore.is_empty(), is_foreign, arguments.moment.moment()) {
-        Some(Risk::OnlyRemoves { removed }) => {
-            confirm(context, arguments.yes, &format!("remove {}, and restore none", count(removed)))?;
-        }
-        Some(Risk::OtherCluster { changed, removed }) => {
-            let question = format!("change {} and remove {removed}, as in that other cluster", count(changed));
-            confirm(context, arguments.yes, &question)?;
-        }
-        None => {}
-    }
+    let risk = Outcome::expected(&plan).risk(restore.is_empty(), is_foreign, arguments.moment.moment());
+    ask(context, arguments.yes, lacks_writes, risk)?;
     *is_writing.lock().expect("no holder of the lock panics") = true;
     let mut outcome = Outcome::default();
     let done = remote::block_on(async {
@@ -195,6 +187,20 @@ fn restore_keys(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let exit = report(context, &outcome, as_of)?;
     // With --exact, an absent key is the state that was asked for.
     Ok(if restore.is_empty() && !exact { Exit::Absent } else { exit })
+}
+
+fn ask(context: &Context, yes: bool, lacks_writes: bool, risk: Option<Risk>) -> Result<(), Failure> {
+    if lacks_writes {
+        confirm(context, yes, LACKS_WRITES)?;
+    }
+    let question = match risk {
+        Some(Risk::OnlyRemoves { removed }) => format!("remove {}, and restore none", count(removed)),
+        Some(Risk::OtherCluster { changed, removed }) => {
+            format!("change {} and remove {removed}, as in that other cluster", count(changed))
+        }
+        None => return Ok(()),
+    };
+    confirm(context, yes, &question)
 }
 
 /// Listens for interrupts. Reading a log cannot be cancelled, so an interrupt ends the process until the caller sets
@@ -245,37 +251,43 @@ fn wanted(arguments: &Args) -> Result<KeyRange, Failure> {
     Ok(KeyRange::prefix(prefix.unwrap_or_default()))
 }
 
-/// The state that the user names. `warnings` gets those of a rescue.
+/// The state that the user names, and whether it is known to lack writes. `warnings` gets those of a rescue.
 fn earlier_state(
     context: &Context,
     arguments: &Args,
     keys: &KeyRange,
     warnings: &mut Vec<String>,
-) -> Result<ChosenState, Failure> {
+) -> Result<(ChosenState, bool), Failure> {
     let places = arguments.from.as_slice();
     let moment = arguments.moment.moment();
+    let of_logs = |found: ChosenState| {
+        let lacks_writes = found.lacks_writes();
+        (found, lacks_writes)
+    };
     if let Some(archive) = arguments.archive.archive_among(places, moment)? {
-        return in_archive(context, &archive, moment, ProgramUse::Ignored);
+        return in_archive(context, &archive, moment, ProgramUse::Ignored).map(of_logs);
     }
     let Some(first) = places.first() else {
         // `--all` also compares the empty key, which no range includes.
         let wanted = if arguments.all { ProgramUse::Ignored } else { ProgramUse::OnlyKeys(keys) };
-        return in_cluster(context, arguments.node.as_deref(), moment.ok_or_else(|| no_moment(arguments))?, wanted);
+        let moment = moment.ok_or_else(|| no_moment(arguments))?;
+        return in_cluster(context, arguments.node.as_deref(), moment, wanted).map(of_logs);
     };
-    match Origin::of_keys(places, moment) {
+    let (backup, label) = match Origin::of_keys(places, moment) {
         Origin::Backup => {
             warnings.extend(warning_for_file(first)?);
-            let backup = read_for_cluster(context, first, &Settings::default())?;
-            Ok(ChosenState::of_backup(backup, read_label(first)?, places))
+            (read_for_cluster(context, first, &Settings::default())?, read_label(first)?)
         }
         Origin::EtcdMembers => {
             let (backup, reasons) =
                 read_with_warnings(context, places, moment.unwrap_or(Target::End), &Settings::default())?;
             warnings.extend(reasons);
-            Ok(ChosenState::of_backup(backup, None, places))
+            (backup, None)
         }
-        Origin::Logs => in_directories(context, places, moment, ProgramUse::Ignored),
-    }
+        Origin::Logs => return in_directories(context, places, moment, ProgramUse::Ignored).map(of_logs),
+    };
+    let lacks_writes = backup.lacks_writes;
+    Ok((ChosenState::of_backup(backup, label, places), lacks_writes))
 }
 
 fn no_moment(arguments: &Args) -> Failure {

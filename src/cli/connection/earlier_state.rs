@@ -21,6 +21,9 @@ use crate::connection::backup::rescued::read_as_backup;
 use crate::connection::backup::{read_for_cluster, read_label};
 use crate::connection::remote;
 
+/// The question before a restore from such a source.
+pub const LACKS_WRITES: &str = "restore from a source that lacks acknowledged writes";
+
 /// The options with which a user names a moment.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct MomentArgs {

@@ -25,7 +25,7 @@ use super::remembered::{description_for_new, original_description, unchanged_des
 use super::up_args::Args;
 use crate::Context;
 use crate::base::arguments::cluster_name;
-use crate::connection::earlier_state::backup_for_new;
+use crate::connection::earlier_state::{LACKS_WRITES, backup_for_new};
 use crate::hosts::access::saved_context;
 use crate::local::clusters::file_of;
 use crate::targets::saved_contexts;
@@ -70,6 +70,9 @@ impl Request {
             backup_for_new(context, place, &arguments.earlier, spec, arguments.program.as_deref(), &mut replacer)
         };
         let backup = arguments.restore.as_deref().map(read).transpose()?;
+        if !arguments.dry_run && backup.as_ref().is_some_and(|backup| backup.lacks_writes) {
+            confirm(context, arguments.yes, LACKS_WRITES)?;
+        }
         if let Some(question) = backup.as_ref().filter(|_| !arguments.dry_run).and_then(|_| replacer.ca_key_question())
         {
             confirm(context, arguments.yes, question)?;
@@ -103,8 +106,9 @@ impl Request {
 
     fn with_backup(mut self, backup: Option<Backup>) -> Result<Request, Failure> {
         let Some((place, mut backup)) = self.arguments.restore.as_deref().zip(backup) else { return Ok(self) };
-        if let Some(description) = self.description.as_mut().filter(|_| is_archive(place)) {
-            self.unpacked = description.spec.has_hosts().then(|| save_for_hosts(&mut backup)).transpose()?;
+        if let Some(description) = self.description.as_mut().filter(|_| !backup.is_of_etcd()) {
+            let needs_file = description.spec.has_hosts() && is_archive(place);
+            self.unpacked = needs_file.then(|| save_for_hosts(&mut backup)).transpose()?;
             description.spec.inherited = Some(inherited_settings(&description.spec, &backup)?);
         }
         Ok(Request { backup: Some(backup), ..self })

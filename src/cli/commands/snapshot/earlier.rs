@@ -7,7 +7,6 @@ use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::takeover::list_of_clients;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
-use raftctl_inspect::stopped_nodes::Doubt;
 use raftctl_node::wall_ms;
 use raftctl_recovery::earlier_state::{ProgramUse, handovers_in, in_archive, in_directories};
 use raftctl_storage::snapshot_file::label::{BackupLabel, mark_unverified};
@@ -42,8 +41,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
     let position = found.position();
     let from = found.from.clone();
     let warnings = print_doubts(context, &found);
-    let outcome =
-        end_rescue(&arguments.file, found.doubts.iter().any(|doubt| matches!(doubt, Doubt::LacksWrites { .. })));
+    let outcome = end_rescue(&arguments.file, found.lacks_writes());
     // An identity that cannot be read must not keep the data from being saved.
     let handovers = handovers_in(&arguments.from).unwrap_or_default().into_iter();
     if let Some(handover) = handovers.filter(|one| !one.known.is_empty()).max_by_key(|one| one.config_index) {

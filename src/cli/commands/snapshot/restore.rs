@@ -24,7 +24,7 @@ use crate::Context;
 use crate::base::arguments::{cluster_name, node_name};
 use crate::base::facts;
 use crate::connection::backup::is_unverified_file;
-use crate::connection::earlier_state::{LogsArgs, backup_for_new};
+use crate::connection::earlier_state::{LACKS_WRITES, LogsArgs, backup_for_new};
 use crate::connection::old_witness;
 use crate::local::clusters;
 use crate::local::clusters::findings::print_verdict;
@@ -185,6 +185,9 @@ fn read_backup(
     replacer.intent.wants_copy = arguments.copy;
     replacer.delivered = Some(raftctl_storage::layout::identity_dir(&arguments.data_dir));
     let backup = backup_for_new(context, place, &arguments.earlier, None, arguments.program.as_deref(), &mut replacer)?;
+    if backup.lacks_writes {
+        confirm(context, arguments.yes, LACKS_WRITES)?;
+    }
     if arguments.takeover_on_stdin {
         return Ok((Backup { takeover: takeover_on_stdin()?, ..backup }, None));
     }
