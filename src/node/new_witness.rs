@@ -146,7 +146,7 @@ impl EventLoop {
         if self.new_witness.wanted.is_some() {
             return Err(Refused::Busy);
         }
-        let store = WitnessStore::open(&parsed, self.witness.cluster()).map_err(refusal)?;
+        let store = self.witness.store_at(&parsed).map_err(refusal)?;
         Ok((Wanted { client, id, store: Some(store.clone()), address: parsed.to_string(), waits_for: None }, store))
     }
 

@@ -379,7 +379,10 @@ async fn run_until_stopped(
         copies: Copies::of(lineage),
         retirement: Default::default(),
         noted_version,
-        witness: WitnessLink::new(file.cluster_id),
+        witness: WitnessLink::new(
+            file.cluster_id,
+            layout::backup_stores(&options.dir, file.cluster_id).into_iter().next(),
+        ),
         new_witness: NewWitness::default(),
     };
     event_loop.log.line(Level::Info, &event_loop.story.names().line());

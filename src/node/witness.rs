@@ -36,6 +36,8 @@ const REFUSED_WRITE_COUNTS_FOR: Duration = Duration::from_secs(30);
 /// The witness that the configuration in force names, and what this node knows about it.
 pub struct WitnessLink {
     cluster: ClusterId,
+    /// `backup.to` in the settings of this node.
+    own_store: Option<String>,
     /// Empty without a witness.
     address: String,
     id: WitnessId,
@@ -98,9 +100,10 @@ pub enum WitnessNews {
 }
 
 impl WitnessLink {
-    pub fn new(cluster: ClusterId) -> WitnessLink {
+    pub fn new(cluster: ClusterId, own_store: Option<String>) -> WitnessLink {
         WitnessLink {
             cluster,
+            own_store,
             address: String::new(),
             id: WitnessId::NONE,
             store: None,
@@ -128,10 +131,6 @@ impl WitnessLink {
             done = end_of(&mut self.request) => WitnessNews::Answered(done),
             done = end_of(&mut self.check) => WitnessNews::Checked(done),
         }
-    }
-
-    pub fn cluster(&self) -> ClusterId {
-        self.cluster
     }
 
     /// Time of the next check; none unless this node uses the witness, and while a check is under way.
@@ -215,10 +214,14 @@ impl WitnessLink {
         }))
     }
 
+    pub fn store_at(&self, address: &WitnessAddress) -> Result<WitnessStore, WitnessError> {
+        WitnessStore::open_on_node(address, self.cluster, self.own_store.as_deref())
+    }
+
     fn open(&mut self) -> Option<WitnessStore> {
         let address = self.address.parse::<WitnessAddress>();
         let opened = match &address {
-            Ok(address) => WitnessStore::open(address, self.cluster).map_err(|error| WitnessProblem::from(&error)),
+            Ok(address) => self.store_at(address).map_err(|error| WitnessProblem::from(&error)),
             // A member with a newer program has set it.
             Err(error) => {
                 let fix = "upgrade raftctl on its machine".to_owned();
@@ -398,7 +401,7 @@ mod tests {
 
     /// What `status` shows after a swap to `FREE`, and then the end of a check that has read `OWNED`.
     fn after_check(known: u64) -> WitnessFacts {
-        let mut link = WitnessLink::new(ClusterId::default());
+        let mut link = WitnessLink::new(ClusterId::default(), None);
         link.follow(("/mnt/share", OWNED.id), Some(NodeId(2)));
         let done = |request, answer| Done {
             address: "/mnt/share".to_owned(),
@@ -428,7 +431,7 @@ mod tests {
 
     /// A link of node 2 after a request that began and ended at `NOW`.
     fn link_after(request: WitnessRequest, result: Result<WitnessAnswer, Cause>) -> WitnessLink {
-        let mut link = WitnessLink::new(ClusterId::default());
+        let mut link = WitnessLink::new(ClusterId::default(), None);
         link.follow(("/mnt/share", OWNED.id), Some(NodeId(2)));
         link.check_at = NOW + CHECK_EVERY;
         link.note(NOW, &done(request, result), None);

@@ -27,7 +27,7 @@ use crate::tls::TlsFiles;
 use crate::{ObjectVersion, StoreError, on_own_thread, within};
 
 /// Region of S3 stores that have only one.
-const REGION_DEFAULT: &str = "us-east-1";
+pub(crate) const REGION_DEFAULT: &str = "us-east-1";
 
 /// Least pauses before a request is repeated. R2 takes one write a second to each object.
 const PAUSES_MS: [u64; 4] = [100, 400, 600, 1_500];
@@ -330,7 +330,7 @@ impl Store {
     }
 }
 
-fn url_of(place: &Place, default_endpoint: Option<&str>, region: &str) -> Result<Url, String> {
+pub(crate) fn url_of(place: &Place, default_endpoint: Option<&str>, region: &str) -> Result<Url, String> {
     let named = place.endpoint.clone().map(Ok).or_else(|| default_endpoint.map(parse_endpoint)).transpose()?;
     let or_usual = |usual: String| named.clone().map_or_else(|| parse_endpoint(&usual), Ok);
     let options = match &place.cloud {

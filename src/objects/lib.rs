@@ -17,6 +17,7 @@ mod login;
 pub mod object;
 pub mod place;
 mod proxy;
+mod recipients;
 mod refusal;
 pub mod tls;
 

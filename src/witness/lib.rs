@@ -163,6 +163,23 @@ impl WitnessStore {
         Ok(WitnessStore { address: address.clone(), cluster, store })
     }
 
+    /// `open` for a node, whose own settings name `own_store` for its backup.
+    ///
+    /// # Errors
+    /// As `open`; or a server that only an admin has named would get the node's tokens.
+    pub fn open_on_node(
+        address: &WitnessAddress,
+        cluster: ClusterId,
+        own_store: Option<&str>,
+    ) -> Result<WitnessStore, WitnessError> {
+        if let Place::Cloud(place) = &address.place {
+            let own = own_store.and_then(|own| raftctl_objects::place::Place::parse(own).ok());
+            let checked = place.check_recipient(own.as_ref());
+            checked.map_err(|error| WitnessError { address: address.to_string(), cause: error.into() })?;
+        }
+        WitnessStore::open(address, cluster)
+    }
+
     /// Waits for a login that needs a person, which may take longer than a request may.
     ///
     /// # Errors
