@@ -234,14 +234,27 @@ pub async fn choose_backup_node(client: &mut Client, timeout: Duration, tried: &
     let statuses = client.status_of_all(&[], timeout.min(STATUS_TIMEOUT)).await;
     let known = statuses.into_iter().filter_map(|(endpoint, status)| Some((endpoint.id, status.ok()?)));
     let suitable = known.filter(|(id, status)| !tried.contains(id) && !status.disk_low);
-    let doubts = [Code::StateDamaged, Code::StateUnverified].map(Code::as_str);
-    let facts = client.facts();
-    let is_sound = |id: &NodeId| {
-        facts.get(id).is_none_or(|facts| facts.problems.iter().all(|problem| !doubts.contains(&problem.code)))
-    };
+    let is_sound = |id: &NodeId| !reports_any(client, *id, &[Code::StateDamaged, Code::StateUnverified]);
     suitable
         .max_by_key(|(id, status)| (is_sound(id), status.node_state() == NodeState::Follower, status.applied))
         .map(|(id, _)| id)
+}
+
+/// Whether the last status of a node had one of these problems.
+fn reports_any(client: &Client, id: NodeId, codes: &[Code]) -> bool {
+    let is_wanted = |code: &str| Code::parse(code).is_some_and(|code| codes.contains(&code));
+    client.facts().get(&id).is_some_and(|facts| facts.problems.iter().any(|problem| is_wanted(problem.code)))
+}
+
+/// The leader's last entry, if no voter has a good state. That leader refuses reads, but its log has every acknowledged
+/// write. The client must have asked a node for its status before.
+pub async fn end_of_unverified_log(client: &mut Client) -> Option<Index> {
+    if !client.facts().values().any(|facts| facts.checks.as_ref().is_some_and(|checks| checks.refuses_reads)) {
+        return None;
+    }
+    let statuses = client.status_of_all(&[], STATUS_TIMEOUT).await.into_iter().filter_map(|(_, status)| status.ok());
+    let leader = statuses.filter(|status| status.node_state() == NodeState::Leader).max_by_key(|status| status.term)?;
+    reports_any(client, leader.id, &[Code::StateUnverified]).then_some(leader.last)
 }
 
 /// Whether a node is repairing its state, or has done so since this time.

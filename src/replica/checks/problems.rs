@@ -12,6 +12,13 @@ use super::repair::{Stage, Wrong};
 /// Number of intervals in which a majority usually decides about a difference.
 const DECISION_INTERVALS: u32 = 3;
 
+const SAVE_FIRST: &str = "save a backup before any restart, then see: raftctl explain E0763";
+
+fn no_good_state(name: &str) -> Problem {
+    let message = format!("{name} knows no voter with a good state, so its backups are unverified");
+    Problem::new(Code::StateUnverified.as_str(), Severity::Warning, Some(name), message, SAVE_FIRST)
+}
+
 impl Checks {
     pub(crate) fn facts(&self, core: &Core) -> CheckFacts {
         let repairs = || self.record.repairs.iter().filter(|repair| repair.succeeded);
@@ -21,7 +28,7 @@ impl Checks {
         facts.memory_passed_ms = self.passes.passed_ms;
         facts.compared_ms = self.peers.compared_ms;
         facts.not_compared = members.filter(|peer| !comparable.contains_key(peer)).collect();
-        facts.refuses_reads = self.wrong.as_ref().is_some_and(|wrong| !wrong.is_last_resort);
+        facts.refuses_reads = self.is_wrong();
         facts.needs_replacement = self.needs_replacement(core);
         facts.repairs = u32::try_from(repairs().count()).unwrap_or(u32::MAX);
         facts.last_repair_ms = repairs().next_back().map(|repair| repair.wall_ms);
@@ -34,7 +41,8 @@ impl Checks {
             Some(wrong) => Some(self.wrong_problem(wrong, &name, core)),
             None => self.repaired_problem(&name),
         };
-        own.into_iter().chain(self.difference_problem(now, &name, core)).collect()
+        let way_out = self.offers_unverified_backup().then(|| no_good_state(&name));
+        own.into_iter().chain(way_out).chain(self.difference_problem(now, &name, core)).collect()
     }
 
     /// The node may have the only copy of some entries, unless a good voter is connected.
@@ -60,16 +68,13 @@ impl Checks {
             Stage::Reproduced => format!("{failure}, so the cause is a bug"),
             Stage::Forbidden => "`on_corruption: refuse` forbids a repair".to_owned(),
         };
-        if wrong.is_last_resort {
-            let message = format!("{name} serves a state that has failed its check: {cause}; {progress}");
-            let fix = "save a backup before any restart, then see: raftctl explain E0763";
-            return Problem::new(Code::StateUnverified.as_str(), Severity::Warning, Some(name), message, fix);
-        }
         let fix = if self.needs_replacement(core) {
             "test the memory of its machine, then replace the node: raftctl cluster up FILE; \
              without a cluster file: raftctl explain E0761"
         } else if self.record.reproduced {
             "keep all data directories, because this node may be the right one: raftctl explain E0708"
+        } else if wrong.is_best_left {
+            SAVE_FIRST
         } else if wrong.is_stuck() {
             "no other voter is known to have a good state: raftctl explain E0761"
         } else {

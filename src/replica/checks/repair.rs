@@ -45,8 +45,8 @@ pub(super) struct Wrong {
     pub(super) stage: Stage,
     /// Why the last attempt has failed.
     pub(super) failure: String,
-    /// Whether the node serves nevertheless, because no voter has a better state.
-    pub(super) is_last_resort: bool,
+    /// Whether the repair is stuck, and no voter has a better state. A backup of this one is then the way out.
+    pub(super) is_best_left: bool,
     /// The evidence, until a job takes it. A rebuild goes first, because clients may wait for that.
     evidence: Option<Task>,
 }
@@ -77,7 +77,7 @@ pub(super) enum Stage {
 
 impl Wrong {
     fn new(cause: Cause, at: Index, stage: Stage) -> Wrong {
-        Wrong { cause, at, stage, failure: String::new(), is_last_resort: false, evidence: None }
+        Wrong { cause, at, stage, failure: String::new(), is_best_left: false, evidence: None }
     }
 
     pub(super) fn after_restart(applied: Index) -> Wrong {
@@ -100,7 +100,12 @@ impl Checks {
 
     /// Whether the node answers nothing from its state.
     pub(crate) fn refuses(&self, machine: &StateMachine) -> bool {
-        self.wrong.as_ref().map_or(machine.map().has_used_damage(), |wrong| !wrong.is_last_resort)
+        self.is_wrong() || machine.map().has_used_damage()
+    }
+
+    /// Whether the node gives its wrong state to a backup, which is marked as unverified.
+    pub(crate) fn offers_unverified_backup(&self) -> bool {
+        self.wrong.as_ref().is_some_and(|wrong| wrong.is_best_left)
     }
 
     /// The last entry that may be applied to the present state; none if there is no limit.
@@ -160,10 +165,10 @@ impl Checks {
             Stage::Exhausted if self.has_attempts_left(turn.wall_ms) => Stage::Due,
             unchanged => unchanged,
         };
-        let may_serve = self.repairs && !self.record.outvoted && !self.has_better_voter(turn.core);
+        let is_best = !self.record.outvoted && !self.has_better_voter(turn.core);
         let Some(wrong) = &mut self.wrong else { return };
         wrong.stage = next;
-        wrong.is_last_resort = may_serve && wrong.is_stuck();
+        wrong.is_best_left = is_best && wrong.is_stuck();
         let has_rebuild_first = matches!(wrong.stage, Stage::Due) && !turn.snapshots.is_replacing_state();
         if let Some(evidence) = wrong.evidence.take_if(|_| !has_rebuild_first) {
             self.disk.saving += 1;

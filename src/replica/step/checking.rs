@@ -33,7 +33,7 @@ impl Replica {
         self.state.is_dropped() || self.checks.as_ref().is_some_and(|checks| checks.refuses(self.machine()))
     }
 
-    /// Whether the state has failed a check, even if the node serves it for lack of a better one.
+    /// Whether the state has failed a check.
     pub fn has_wrong_state(&self) -> bool {
         self.checks.as_ref().is_some_and(|checks| checks.is_wrong())
     }
@@ -83,11 +83,16 @@ impl Replica {
             // A follower names the leader instead.
             RequestBody::Write(_) | RequestBody::Traced(_) => self.refuses_reads() && self.core.is_leader(),
             RequestBody::Read { .. } | RequestBody::Watch { .. } => self.refuses_reads(),
-            RequestBody::Snapshot { .. } => self.refuses_reads() || distrusts(self.state.applied()),
+            RequestBody::Snapshot { .. } => self.refuses_backups() || distrusts(self.state.applied()),
             RequestBody::SnapshotPart { snapshot, .. } => distrusts(snapshot.last.index),
             _ => false,
         };
         is_refused.then(|| Refused::Unavailable { because: self.reason_to_refuse().to_owned() })
+    }
+
+    fn refuses_backups(&self) -> bool {
+        let is_offered = self.checks.as_ref().is_some_and(|checks| checks.offers_unverified_backup());
+        self.state.is_dropped() || self.refuses_reads() && !is_offered
     }
 
     fn reason_to_refuse(&self) -> &'static str {
@@ -96,7 +101,7 @@ impl Replica {
 
     /// A wrong state never becomes the node's snapshot, so the last good one stays with its log.
     pub(super) fn settle_snapshots_of_wrong_state(&mut self) {
-        let is_refusing = self.refuses_reads();
+        let is_refusing = self.refuses_backups();
         let Replica { core, state, snapshots, program, out, .. } = self;
         if let Some(because) = program.why_no_snapshot(state.applied()).or(is_refusing.then_some(WRONG_STATE)) {
             snapshots.refuse_backups(because, &mut out.answers);

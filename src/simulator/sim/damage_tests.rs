@@ -74,6 +74,18 @@ fn assert_writes_go_on(world: &mut World) {
     world.until("more writes", |world| world.cluster.clients.acknowledged > before + 12);
 }
 
+/// The first node has the best state that is left.
+fn assert_serves_only_a_backup(world: &mut World) {
+    world.pass(2);
+    let before = world.cluster.clients.acknowledged;
+    world.pass(2);
+    assert!(world.facts(0).refuses_reads && world.reports(0, "E0761") && world.reports(0, "E0763"));
+    assert_eq!(world.cluster.clients.acknowledged, before);
+    let at_least = world.cluster.checkers.committed();
+    world.ask(0, RequestBody::Snapshot { at_least });
+    world.until("a backup", |world| world.snapshots(0, "evidence").iter().any(|one| one.meta.last.index >= at_least));
+}
+
 fn take_snapshot(world: &mut World, at: usize) {
     let at_least = world.cluster.checkers.committed().next();
     world.ask(at, RequestBody::Snapshot { at_least });
@@ -218,7 +230,7 @@ fn a_node_whose_log_confirms_it_is_not_overwritten_by_a_wrong_majority() {
 }
 
 #[test]
-fn after_a_bug_on_all_nodes_the_cluster_runs_on_with_its_last_good_snapshots() {
+fn after_a_bug_on_all_nodes_the_cluster_serves_only_backups_and_keeps_its_last_good_snapshots() {
     for shape in SHAPES {
         let mut world = calm_world(shape, |_| ());
         let all = 0..world.nodes.len();
@@ -226,12 +238,10 @@ fn after_a_bug_on_all_nodes_the_cluster_runs_on_with_its_last_good_snapshots() {
             world.nodes[at].files = Files::Reproduce(Value);
             assert!(world.damage(at, Value));
         }
-        world.until("all serve", |world| all.clone().all(|at| world.reports(at, "E0763")));
-        assert_writes_go_on(&mut world);
-        let before = world.cluster.checkers.committed();
-        take_snapshot(&mut world, 0);
-        world.until("a backup", |world| world.snapshots(0, "evidence").iter().any(|one| one.meta.last.index > before));
-        assert!(world.snapshots(0, "snapshots").iter().all(|one| one.meta.last.index < before));
+        world.until("all give up", |world| all.clone().all(|at| world.reports(at, "E0763")));
+        assert_serves_only_a_backup(&mut world);
+        let end = world.cluster.checkers.committed();
+        assert!(world.snapshots(0, "snapshots").iter().all(|one| one.meta.last.index < end));
         assert!(all.clone().all(|at| world.record(at).repairs.len() == 1 && !world.facts(at).needs_replacement));
         // A version without the bug starts.
         all.for_each(|at| world.restart(at));
@@ -265,14 +275,14 @@ fn a_leader_without_room_hands_over_before_it_drops_its_state_and_survives_a_kil
 }
 
 #[test]
-fn a_single_node_without_room_keeps_its_last_resort() {
+fn a_single_node_without_room_keeps_its_state_for_a_backup() {
     for files in [Files::Unreadable, Files::Reproduce(Value)] {
         let mut world = calm_world((1, false), |world| world.nodes[0].lacks_room = true);
         // If the memory has the only copy, a drop would never end.
         (world.nodes[0].files, world.nodes[0].pauses_after_drop) = (files, files == Files::Unreadable);
         assert!(world.damage(0, Value));
         world.until("a failed repair", |world| world.reports(0, "E0763"));
-        assert_writes_go_on(&mut world);
+        assert_serves_only_a_backup(&mut world);
     }
 }
 
@@ -286,12 +296,13 @@ fn a_single_node_tries_its_own_files_again() {
 }
 
 #[test]
-fn the_last_voter_of_a_pair_serves_and_asks_for_no_replacement() {
+fn the_last_voter_of_a_pair_offers_a_backup_and_asks_for_no_replacement() {
     let mut world = calm_world((2, true), |world| world.nodes[0].files = Files::Unreadable);
     assert!(world.damage(0, Value));
     world.until("a failed repair", |world| world.facts(0).needs_replacement);
     world.cluster.kill(1);
-    assert_writes_go_on(&mut world);
+    world.until("no better voter", |world| world.reports(0, "E0763"));
+    assert_serves_only_a_backup(&mut world);
     assert!(!world.facts(0).needs_replacement);
 }
 

@@ -118,17 +118,19 @@ fn a_node_whose_log_is_damaged_too_takes_the_state_of_the_majority() {
 
 #[test]
 #[ignore = "needs root"]
-fn the_only_node_runs_on_without_a_good_state_and_offers_an_unverified_backup() {
+fn the_only_node_without_a_good_state_serves_only_an_unverified_backup() {
     let home = cluster("1");
+    home.ok(&["put", "later", "kept"]);
     damage_memory(&home, "n1");
     damage_log(&home, "n1");
     check_until(&home, "n1", "E0763");
     assert_ne!(home.run(&["status", "--check"]).exit, 0);
-    home.ok(&["put", "later", "kept"]);
-    let saved = home.run(&["snapshot", "save", &backup_path(&home)]);
+    let read = home.run(&["get", "account", "--timeout", "1s"]);
+    assert!(read.exit != 0 && read.stdout.is_empty(), "{read:?}");
+    let saved = home.ok(&["snapshot", "save", &backup_path(&home)]);
     assert!(saved.stderr.contains("unverified"), "{}", saved.stderr);
-    home.ok(&["cluster", "up", "--detach", "--name", "next", "--nodes", "1", "--restore", &backup_path(&home)]);
-    assert_eq!(home.ok(&["get", "later", "--cluster", "next"]).stdout.trim(), "kept");
+    home.ok(&["cluster", "up", "--detach", "--name", "bank", "--fresh", "--restore", &backup_path(&home), "--yes"]);
+    assert_eq!(home.ok(&["get", "later"]).stdout.trim(), "kept");
 }
 
 #[test]

@@ -197,8 +197,8 @@ const STATE_UNVERIFIED: AlertRule = AlertRule {
     name: "RaftctlStateUnverified",
     duration: "1m",
     severity: "critical",
-    summary: "NODE serves a state that fails its self-check",
-    description: "Clients may get wrong answers. For the way out, see: raftctl status",
+    summary: "NODE has failed its self-check, and no voter has a good state",
+    description: "Save a backup before any restart. For the way out, see: raftctl status",
 };
 
 const FILE_DAMAGED: AlertRule = AlertRule {
