@@ -16,6 +16,9 @@ pub const LEASE: &str = "lease";
 /// The column or field with the TTL of a key, in milliseconds.
 pub const TTL: &str = "ttl_ms";
 
+/// The TTL of a key whose lease the cluster has not described. An import refuses it, because the key would never expire.
+pub const UNKNOWN_TTL: &str = "unknown";
+
 /// The schema of each key in JSON and YAML.
 pub const ITEM_SCHEMA: &str = "raftctl.item/v1";
 
@@ -29,14 +32,13 @@ pub fn csv_header(has_values: bool) -> String {
 }
 
 /// `lease` is empty for a permanent key.
-pub fn csv_row(key: &[u8], value: Option<&[u8]>, lease: &str, ttl_ms: Option<u64>, wants_base64: bool) -> String {
+pub fn csv_row(key: &[u8], value: Option<&[u8]>, lease: &str, ttl_ms: &str, wants_base64: bool) -> String {
     let pieces = [key, value.unwrap_or_default()];
     let (texts, is_base64) = as_text(&pieces, wants_base64 || !pieces.into_iter().all(fits_in_cell));
     let encoding = if is_base64 { BASE64 } else { TEXT };
     let escaped = |text: &str| cell(text, Escape::Reversibly);
     // An import takes an empty cell for a key that was forgotten.
     let key = if key.is_empty() { "'".to_owned() } else { escaped(&texts[0]) };
-    let ttl_ms = ttl_ms.map(|ttl_ms| ttl_ms.to_string()).unwrap_or_default();
     match value {
         Some(_) => format!("{key},{},{},{ttl_ms},{encoding}", escaped(&texts[1]), escaped(lease)),
         None => format!("{key},{encoding}"),

@@ -360,3 +360,18 @@ fn the_guide_works() {
         &["## Import a table", "## Export keys", "## Spreadsheets"],
     );
 }
+
+#[test]
+fn a_key_with_an_unknown_ttl_does_not_become_permanent() {
+    let home = Home::alone(&[]);
+    let mut shell = home.reader();
+    shell.ok("raftctl put session 1 --ttl 1h");
+    let revision = home.json(&["put", "other", "1"])["revision"].to_string();
+    shell.ok("raftctl delete session");
+    for format in [&["-o", "csv"][..], &["-o", "json"], &["-o", "yaml"], &["--puts"]] {
+        let export = home.ok(&[&["scan", "--at", &revision], format].concat()).stdout;
+        let refused = submit(&home, "export", &export, &[]);
+        assert!(refused.exit == 2 && refused.stderr.contains("unknown"), "{export}: {refused:?}");
+    }
+    assert_eq!(home.ok(&["scan", "--count"]).stdout, "1\n");
+}

@@ -79,7 +79,7 @@ mod tests {
             let mut file = tempfile::tempfile().unwrap();
             writeln!(file, "{}", csv_header(true)).unwrap();
             for (key, value) in &pairs {
-                writeln!(file, "{}", csv_row(key, Some(value), "", None, wants_base64)).unwrap();
+                writeln!(file, "{}", csv_row(key, Some(value), "", "", wants_base64)).unwrap();
             }
             let arguments = DataArgs::default();
             let data = DataFile { name: String::new(), file, format: InputFormat::Csv, is_format_named: false, arguments, json_shape: std::sync::OnceLock::new() };

@@ -74,7 +74,7 @@ struct Item {
     #[serde(default)]
     lease: String,
     #[serde(default)]
-    ttl_ms: u64,
+    ttl_ms: serde_json::Value,
 }
 
 /// Reads one document for each key. The lines of a long value are indented, so none of them is a separator.
@@ -114,7 +114,7 @@ fn row_of_document(line: u64, document: &str) -> Result<Row, ReadError> {
     Ok(Row {
         is_base64: item.base64,
         lease: exported_lease(line, &item.lease)?,
-        ttl: ttl_in(line, &item.ttl_ms.to_string())?,
+        ttl: ttl_in(line, item.ttl_ms.to_string().trim_matches('"'))?,
         ..Row::new(line, item.key, item.value.ok_or(ReadError::Listing)?)
     })
 }

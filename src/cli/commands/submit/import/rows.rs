@@ -9,7 +9,7 @@ use raftctl_kv::state_machine::LeaseId;
 
 use crate::base::arguments;
 use crate::connection::store;
-use crate::text::export_format::{INCOMPLETE_CAUSE, TTL};
+use crate::text::export_format::{INCOMPLETE_CAUSE, TTL, UNKNOWN_TTL};
 
 /// Maximum size of one row in a file. Escapes can make a value of the largest size six times as long.
 pub const ROW_BYTES_MAX: usize = 32 * 1024 * 1024;
@@ -50,6 +50,10 @@ pub fn ttl_in(line: u64, text: &str) -> Result<Option<Duration>, ReadError> {
     let invalid = |why: &str| ReadError::invalid(line, format!("`{TTL}` {why}"));
     match text.trim() {
         "" | "0" | "null" => Ok(None),
+        UNKNOWN_TTL => Err(invalid(
+            "is unknown, because the lease had ended or was hidden from the export; write a number of milliseconds, or 0 \
+             for a permanent key",
+        )),
         text => {
             // pandas writes `5000.0` in a column that has empty cells.
             let millis: u64 = text

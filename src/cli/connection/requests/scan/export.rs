@@ -9,6 +9,7 @@ use raftctl_inspect::text;
 use raftctl_kv::api::Item;
 use raftctl_kv::codec::text::values::{self, ItemView};
 use raftctl_kv::state_machine::LeaseId;
+use serde_json::Value;
 
 use super::Args;
 use crate::Context;
@@ -17,7 +18,9 @@ use crate::connection::store;
 use crate::terminal::output::{Printer, object, printable};
 use crate::terminal::progress::Progress;
 use crate::terminal::values::millis;
-use crate::text::export_format::{self, INCOMPLETE_CAUSE, INCOMPLETE_COMMENT, INCOMPLETE_SCHEMA, ITEM_SCHEMA};
+use crate::text::export_format::{
+    self, INCOMPLETE_CAUSE, INCOMPLETE_COMMENT, INCOMPLETE_SCHEMA, ITEM_SCHEMA, UNKNOWN_TTL,
+};
 use crate::text::words::{counted_in_groups, took};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -35,7 +38,7 @@ struct Document {
     #[serde(skip_serializing_if = "Option::is_none")]
     lease: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    ttl_ms: Option<u64>,
+    ttl_ms: Option<Value>,
 }
 
 /// The output of one scan. If it is dropped before `finish`, its last line says that it is incomplete.
@@ -47,7 +50,7 @@ pub(super) struct Export<'a> {
     pub progress: Progress,
     began: Instant,
     pub key_count: u64,
-    /// Whether a key may have a TTL that the output lacks.
+    /// Whether the cluster has not said which keys have leases.
     pub has_unknown_ttls: bool,
     is_finished: bool,
 }
@@ -90,13 +93,15 @@ impl<'a> Export<'a> {
         self.key_count += 1;
         let ttl =
             ttl_ms.filter(|_| lease_text.is_some()).map(|ttl_ms| Duration::from_millis(ttl_ms).clamp(TTL_MIN, TTL_MAX));
-        self.has_unknown_ttls |= lease_text.is_some() && ttl.is_none() && !lease.is_holder_in(&item.key);
+        let unknown = (lease_text.is_some() && !lease.is_holder_in(&item.key)).then_some(UNKNOWN_TTL);
+        let as_text = |text: fn(Duration) -> String| ttl.map(text).or(unknown.map(str::to_owned));
         self.progress.set_done(self.key_count);
         match self.format {
             Format::Table => self.print_table_line(item),
             Format::Documents => {
                 let item = ItemView::of(item, !keys_only, base64);
-                self.printer.item(ITEM_SCHEMA, &Document { item, lease: lease_text, ttl_ms: ttl.map(millis) })
+                let ttl_ms = ttl.map(|ttl| Value::from(millis(ttl))).or(unknown.map(Value::from));
+                self.printer.item(ITEM_SCHEMA, &Document { item, lease: lease_text, ttl_ms })
             }
             Format::Csv => {
                 let value = (!keys_only).then_some(&item.value[..]);
@@ -104,12 +109,12 @@ impl<'a> Export<'a> {
                     &item.key,
                     value,
                     &lease_text.unwrap_or_default(),
-                    ttl.map(millis),
+                    &as_text(|ttl| millis(ttl).to_string()).unwrap_or_default(),
                     base64,
                 ))
             }
             Format::Puts if lease.is_holder_in(&item.key) => Ok(()),
-            Format::Puts => self.printer.line(put_line(item, ttl, base64)),
+            Format::Puts => self.printer.line(put_line(item, as_text(duration_text), base64)),
         }
     }
 
@@ -166,8 +171,8 @@ impl Drop for Export<'_> {
 }
 
 /// The line with which `submit -` writes an item again, byte for byte.
-fn put_line(item: &Item, ttl: Option<Duration>, base64: bool) -> String {
-    let ttl = ttl.map_or_else(String::new, |ttl| format!("--ttl {} ", duration_text(ttl)));
+fn put_line(item: &Item, ttl: Option<String>, base64: bool) -> String {
+    let ttl = ttl.map_or_else(String::new, |ttl| format!("--ttl {ttl} "));
     let (texts, base64) = values::as_text(&[&item.key, &item.value], base64);
     let is_line = |text: &String| text.chars().all(text::is_plain);
     if base64 || !texts.iter().all(is_line) {
