@@ -32,12 +32,6 @@ pub struct Terms<'a> {
     pub prefixes: Option<&'a Prefixes>,
 }
 
-/// A new identity of a client.
-pub struct Issued {
-    pub identity: Identity,
-    pub earlier: Earlier,
-}
-
 pub struct Revocation {
     /// Certificates that were issued until this second are invalid.
     pub issued_until_s: i64,
@@ -53,7 +47,7 @@ pub struct Revocation {
 
 impl Admin<'_> {
     /// Lets the cluster issue an identity that it will accept. `name` is the name in `subject`.
-    pub async fn issue(&mut self, subject: &Subject, name: &str, terms: Terms<'_>) -> Result<Issued, Failure> {
+    pub async fn issue(&mut self, subject: &Subject, name: &str, terms: Terms<'_>) -> Result<Identity, Failure> {
         let has_word = |wanted: &str| terms.hosts.iter().any(|word| word == wanted);
         let view = self.configuration().await?;
         if (terms.prefixes.is_some() || has_word(BACKUPS)) && view.config.entry_version < ENTRY_VERSION_OF_AUTHORS {
@@ -61,8 +55,6 @@ impl Admin<'_> {
                 .cause("a member may run a version before 0.3.0, or the upgrade is still open")
                 .fix("upgrade all members, and finish the upgrade"));
         }
-        // The new certificate may replace an earlier one in the members' lists.
-        let earlier = self.earlier_rights(&view.config, name).await;
         let mut identity = self.certify(subject, terms, None).await?;
         let refused = time_refused(&view, name, &identity);
         if refused > Duration::ZERO && refused <= WAIT_MAX {
@@ -75,7 +67,7 @@ impl Admin<'_> {
                 .cause("it runs an older version")
                 .fix("upgrade the nodes, or omit --renewable"));
         }
-        Ok(Issued { identity, earlier })
+        Ok(identity)
     }
 
     /// Creates a key, and lets the cluster sign a certificate for it. `previous` is the identity that the new one
@@ -104,7 +96,7 @@ impl Admin<'_> {
     }
 
     /// What the members know about earlier certificates of this name.
-    async fn earlier_rights(&mut self, config: &Config, name: &str) -> Earlier {
+    pub async fn earlier_rights(&mut self, config: &Config, name: &str) -> Earlier {
         let mut known = self.clients_known_in(config).await;
         known.clients.retain(|earlier| earlier.name == name);
         known.clients.sort_by_key(|earlier| earlier.issued_s);

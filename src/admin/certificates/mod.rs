@@ -20,7 +20,7 @@ use raftctl_transport::identity::{Identity, IdentityError};
 
 pub use authorities::{Authorities, ExternalAuthority, Rotated, load_authority};
 pub use clients::{ClientList, Lockout, Lockouts};
-pub use issue::{Issued, REVOCATION, Revocation, Terms, refuse_own_revocation, revocation_warning, sign_here};
+pub use issue::{REVOCATION, Revocation, Terms, refuse_own_revocation, revocation_warning, sign_here};
 pub use renewal::{RenewalScope, refuse_external};
 pub use rights::{AskedRights, Earlier, Grant, declare_known};
 

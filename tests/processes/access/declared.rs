@@ -117,7 +117,7 @@ fn the_export_declares_known_clients_and_a_restore_keeps_them() {
     let home = Home::alone(&[]);
     let mut shell = shell_with_file(&home, "nodes: 1");
     shell.ok("raftctl cert issue --role client --name web --prefix 'web/$x' --out web");
-    shell.ok("raftctl cert issue --role reader --name web --prefix pages/ --out pages");
+    shell.ok("raftctl cert issue --role reader --name web --prefix pages/ --out pages --yes");
     shell.ok("raftctl config export >exported.yaml");
     assert_prints(&mut shell, "cat exported.yaml", r#"web: {role: client, prefixes: [pages/, "web/$$x"]}"#);
     shell.ok("raftctl config apply exported.yaml && raftctl config export -q | cmp - exported.yaml");
@@ -183,4 +183,13 @@ fn a_star_in_a_prefix_is_explained_where_it_is_declared_and_where_it_refuses_a_k
     }
     assert_prints(&mut shell, "raftctl config set 'clients.web={role: reader, prefixes: [web*]}'", "`web*` is one");
     assert_prints(&mut shell, "raftctl cert issue --name shop; raftctl get shop/a --identity shop", "not a wildcard");
+}
+
+#[test]
+fn an_export_without_the_clients_of_a_silent_node_fails() {
+    let home = Home::alone(&[]);
+    let mut shell = home.reader();
+    shell.ok("raftctl token create | raftctl join - --prepare --learner --name n2 --listen 127.0.0.1:0 --data-dir n2");
+    let said = shell.ok("! raftctl config export --timeout 2s >exported.yaml && grep -q nodes: exported.yaml");
+    assert!(said.contains("E0702") && said.contains("n2 does not answer"), "{said}");
 }

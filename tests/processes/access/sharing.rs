@@ -316,7 +316,7 @@ fn applications_share_a_cluster_as_the_guide_shows() {
 }
 
 #[test]
-fn a_name_never_gains_rights_without_a_warning() {
+fn a_name_never_gains_rights_without_a_confirmation() {
     let home = Home::alone(&[]);
     let mut shell = shared(&home);
     shell.ok(r#"issue() { raftctl cert issue -q --force --name shop --out new "$@"; }"#);
@@ -327,11 +327,12 @@ fn a_name_never_gains_rights_without_a_warning() {
         ("--role reader --backups", "backups"),
         ("--role admin", "the role admin"),
     ] {
-        let said = shell.ok(&format!("issue {options}"));
+        let said = shell.ok(&format!("cp new/cert.pem before; ! issue {options} && cmp new/cert.pem before"));
         assert!(said.contains(gain) && said.contains("issue one with: --role"), "{options}: {said}");
     }
+    shell.ok("issue --role admin --yes");
     shell.ok(r#"offline() { issue --ca "$RAFTCTL_HOME/demo/nodes/n1/identity" "$@"; }; rm -r new"#);
     assert_prints(&mut shell, "offline --role reader", "cannot check");
-    assert_prints(&mut shell, "offline --role client", "the role client");
+    assert_prints(&mut shell, "offline --role client", "not confirmed: give shop more");
     assert_prints(&mut shell, "rm -r new; raftctl cert revoke shop; issue --role client", "cannot check");
 }

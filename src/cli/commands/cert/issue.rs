@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap_complete::ArgValueCandidates;
-use raftctl_admin::certificates::{AskedRights, Earlier, Grant, Issued, Terms, load_authority, sign_here, unusable};
+use raftctl_admin::certificates::{AskedRights, Earlier, Grant, Terms, load_authority, sign_here, unusable};
 use raftctl_client::{Aim, Client};
 use raftctl_cluster::declared::prefix_warning;
 use raftctl_cluster::quoting::quoted_path;
@@ -25,6 +25,7 @@ use crate::base::arguments::client_name;
 use crate::base::facts;
 use crate::connection::{admin, members, remote};
 use crate::targets::identity_secret;
+use crate::terminal::confirm::confirm;
 use crate::text::hints::issue_options;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -44,7 +45,7 @@ Examples:
 
 A client that is declared under `clients:` in the cluster file has the rights of its declaration, also when that changes,
 and its identity is renewable. Options can give it less, but never more. For any other name, the rights come only from
-the options, and the command warns if they exceed those of an earlier certificate of NAME.
+the options, and the command asks if they exceed those of an earlier certificate of NAME.
 
 A reader can read, a client can also write, and an admin can also change the cluster. The private key is created on
 this machine and stays in DIR. With --ca and --role, no cluster is contacted: anyone who can read a voter's identity, or
@@ -88,6 +89,10 @@ pub struct Args {
     /// Overwrite an existing identity
     #[arg(long)]
     pub force: bool,
+
+    /// Skip the confirmation for more rights than an earlier certificate of NAME has
+    #[arg(long)]
+    pub yes: bool,
 }
 
 impl Args {
@@ -206,6 +211,8 @@ fn issue(context: &Context, arguments: &Args, name: &str, place: &Path) -> Resul
     let asked = asked_rights(context, arguments)?;
     if let (Some(directory), Some(_)) = (&arguments.ca, asked.role) {
         let grant = asked.grant(name, &Declarations::default())?;
+        let mut earlier = Earlier::default();
+        confirm_more_rights(context, arguments, name, place, &grant.rights, &mut earlier)?;
         let identity = Order::new(arguments, name, &grant).sign_with(directory)?;
         if grant.rights.limit().is_some() {
             context
@@ -217,15 +224,19 @@ fn issue(context: &Context, arguments: &Args, name: &str, place: &Path) -> Resul
         if !is_known {
             context.printer.note(format_args!("{doubt}, so their rights were not compared with these"));
         }
-        let earlier = Earlier { rights: Vec::new(), doubt: is_known.then(|| doubt.to_owned()) };
-        warn_of_more_rights(context, name, place, &grant.rights, earlier);
+        earlier.doubt = is_known.then(|| doubt.to_owned());
+        warn_of_unknown_rights(context, name, &grant.rights, &earlier);
         return Ok((identity, None));
     }
     remote::request_with_client(context, None, "the certificate", async |client| {
         let config = members::view(context, client).await?.config;
         let grant = asked.grant(name, &Declarations::of(&config))?;
         refuse_limited_admin(grant.rights.role, arguments)?;
-        let (identity, mut earlier) = Order::new(arguments, name, &grant).obtain(context, client, arguments).await?;
+        let mut earlier = admin::of(context, client).earlier_rights(&config, name).await;
+        if !grant.is_declared {
+            confirm_more_rights(context, arguments, name, place, &grant.rights, &mut earlier)?;
+        }
+        let identity = Order::new(arguments, name, &grant).obtain(context, client, arguments).await?;
         explain_etcd_users(context, client, name, &grant.rights).await;
         if grant.rights.limit().is_some() {
             warn_of_plain_port(context, &config);
@@ -235,7 +246,7 @@ fn issue(context: &Context, arguments: &Args, name: &str, place: &Path) -> Resul
             if was_issued_here(context, identity.cluster(), name) {
                 earlier.doubt.get_or_insert_with(|| "the cluster does not list its earlier certificate".to_owned());
             }
-            warn_of_more_rights(context, name, place, &grant.rights, earlier);
+            warn_of_unknown_rights(context, name, &grant.rights, &earlier);
         }
         Ok((identity, Some(config)))
     })
@@ -281,13 +292,11 @@ impl<'a> Order<'a> {
         context: &Context,
         client: &mut Client,
         arguments: &Args,
-    ) -> Result<(Identity, Earlier), Failure> {
-        if let Some(directory) = &arguments.ca {
-            return Ok((self.sign_with(directory)?, Earlier::default()));
+    ) -> Result<Identity, Failure> {
+        match &arguments.ca {
+            Some(directory) => self.sign_with(directory),
+            None => admin::of(context, client).issue(&self.subject, self.name, self.terms()).await,
         }
-        let Issued { identity, earlier } =
-            admin::of(context, client).issue(&self.subject, self.name, self.terms()).await?;
-        Ok((identity, earlier))
     }
 }
 
@@ -318,25 +327,30 @@ fn was_issued_here(context: &Context, cluster: ClusterId, name: &str) -> bool {
     issued::names(&context.environment, cluster).is_ok_and(|names| names.iter().any(|known| known == name))
 }
 
-/// Warns if the new identity allows more than its name had, which includes the identity that `--force` overwrites.
-/// Scripts may widen a name on purpose, so this is no error.
-fn warn_of_more_rights(context: &Context, name: &str, place: &Path, new: &Rights, mut earlier: Earlier) {
-    // No list has this name, and it is an admin's from the start.
-    if name == LOCAL_ADMIN {
-        return;
-    }
+/// Asks before a name gets more than it had. Adds the identity that `--force` overwrites to `earlier`.
+fn confirm_more_rights(
+    context: &Context,
+    arguments: &Args,
+    name: &str,
+    place: &Path,
+    new: &Rights,
+    earlier: &mut Earlier,
+) -> Result<(), Failure> {
     let is_of_name = |old: &Identity| matches!(old.subject(), Subject::Client { name: holder, .. } if holder == name);
     let overwritten = Identity::load(place).ok().filter(is_of_name);
     earlier.rights.extend(overwritten.and_then(|identity| Rights::in_certificate(identity.facts())));
-    if let Some(narrower) = earlier.narrower_than(new) {
-        context.printer.alert(format_args!(
-            "this certificate gives {name} more than an earlier one: {}\n\
-             if you did not mean that, delete it, and issue one with: {}\n\
-             if it has left your hands, first run `cert revoke {name}`, which ends all certificates of that name",
-            new.beyond(narrower).join(", "),
-            issue_options(narrower.role.word(), name, &narrower.prefixes, narrower.backups)
-        ));
-    } else if let Some(doubt) = earlier.unknown_because() {
+    let Some(narrower) = earlier.narrower_than(new).filter(|_| name != LOCAL_ADMIN) else { return Ok(()) };
+    let question = format!(
+        "give {name} more than an earlier certificate has: {}\nfor the same rights, issue one with: {}",
+        new.beyond(narrower).join(", "),
+        issue_options(narrower.role.word(), name, &narrower.prefixes, narrower.backups)
+    );
+    confirm(context, arguments.yes, &question)
+}
+
+fn warn_of_unknown_rights(context: &Context, name: &str, new: &Rights, earlier: &Earlier) {
+    // No list has the local admin, who is an admin from the start.
+    if let Some(doubt) = earlier.unknown_because().filter(|_| name != LOCAL_ADMIN) {
         let keys = if new.prefixes.is_empty() { "all keys".to_owned() } else { new.prefixes.join(" ") };
         let backups = if new.backups { ", and backups" } else { "" };
         context.printer.alert(format_args!(

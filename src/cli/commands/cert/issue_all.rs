@@ -80,7 +80,7 @@ async fn issue_missing(
     let mut issued = Vec::new();
     for name in &missing {
         let grant = AskedRights::default().grant(name, &declarations)?;
-        let (identity, _) = Order::new(arguments, name, &grant).obtain(context, client, arguments).await?;
+        let identity = Order::new(arguments, name, &grant).obtain(context, client, arguments).await?;
         let valid = format!("valid until {}", identity.expires());
         if arguments.is_printed() {
             issue::remember(context, name, &identity);
