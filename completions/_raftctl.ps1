@@ -294,7 +294,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--key', '--key', [CompletionResultType]::ParameterName, 'Show only commands on this key')
             [CompletionResult]::new('--prefix', '--prefix', [CompletionResultType]::ParameterName, 'Show only commands on keys with this prefix')
             [CompletionResult]::new('--session', '--session', [CompletionResultType]::ParameterName, 'Show only writes of the session whose ID starts with this, as shown by -o json')
-            [CompletionResult]::new('--since', '--since', [CompletionResultType]::ParameterName, 'Show only entries written since this time (UTC) or age, such as 10m')
+            [CompletionResult]::new('--since', '--since', [CompletionResultType]::ParameterName, 'Show only entries written since this time or age, such as 10m')
             [CompletionResult]::new('--until', '--until', [CompletionResultType]::ParameterName, 'Show only entries written up to this time; a date includes its whole day')
             [CompletionResult]::new('--size', '--size', [CompletionResultType]::ParameterName, 'Show only entries with this payload size (inclusive): 1KiB..64KiB, 1MiB.., ..100B')
             [CompletionResult]::new('--text', '--text', [CompletionResultType]::ParameterName, 'Show only entries that contain this text in the key, the value, the call or the member change')
@@ -363,7 +363,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--key', '--key', [CompletionResultType]::ParameterName, 'Show only commands on this key')
             [CompletionResult]::new('--prefix', '--prefix', [CompletionResultType]::ParameterName, 'Show only commands on keys with this prefix')
             [CompletionResult]::new('--session', '--session', [CompletionResultType]::ParameterName, 'Show only writes of the session whose ID starts with this, as shown by -o json')
-            [CompletionResult]::new('--since', '--since', [CompletionResultType]::ParameterName, 'Show only entries written since this time (UTC) or age, such as 10m')
+            [CompletionResult]::new('--since', '--since', [CompletionResultType]::ParameterName, 'Show only entries written since this time or age, such as 10m')
             [CompletionResult]::new('--until', '--until', [CompletionResultType]::ParameterName, 'Show only entries written up to this time; a date includes its whole day')
             [CompletionResult]::new('--size', '--size', [CompletionResultType]::ParameterName, 'Show only entries with this payload size (inclusive): 1KiB..64KiB, 1MiB.., ..100B')
             [CompletionResult]::new('--text', '--text', [CompletionResultType]::ParameterName, 'Show only entries that contain this text in the key, the value, the call or the member change')
@@ -1011,7 +1011,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;events' {
-            [CompletionResult]::new('--since', '--since', [CompletionResultType]::ParameterName, 'Show only events since this time (UTC) or age, such as 10m')
+            [CompletionResult]::new('--since', '--since', [CompletionResultType]::ParameterName, 'Show only events since this time or age, such as 10m')
             [CompletionResult]::new('--node', '--node', [CompletionResultType]::ParameterName, 'Show only events of this node (a name, or `leader`)')
             [CompletionResult]::new('--what', '--what', [CompletionResultType]::ParameterName, 'Show only events with this name; repeatable')
             [CompletionResult]::new('--count', '--count', [CompletionResultType]::ParameterName, 'Show only the last N events; with --follow, exit after N new ones')
@@ -1396,6 +1396,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--renewable', '--renewable', [CompletionResultType]::ParameterName, 'Let the holder renew the certificate until it is revoked; commands of raftctl do that automatically')
             [CompletionResult]::new('--backups', '--backups', [CompletionResultType]::ParameterName, 'Let a reader or client save backups and read the log, which contain all keys and etcd password hashes')
             [CompletionResult]::new('--force', '--force', [CompletionResultType]::ParameterName, 'Overwrite an existing identity')
+            [CompletionResult]::new('--yes', '--yes', [CompletionResultType]::ParameterName, 'Skip the confirmation for more rights than an earlier certificate of NAME has')
             [CompletionResult]::new('-q', '-q', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
             [CompletionResult]::new('--quiet', '--quiet', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
             [CompletionResult]::new('-v', '-v', [CompletionResultType]::ParameterName, 'Print more details to stderr')
@@ -1654,7 +1655,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--exact', '--exact', [CompletionResultType]::ParameterName, 'Also change and remove keys that are different now or new, so that the prefix is exactly as it was')
             [CompletionResult]::new('--dry-run', '--dry-run', [CompletionResultType]::ParameterName, 'Show what would be put, changed and removed, without changing anything')
             [CompletionResult]::new('--values', '--values', [CompletionResultType]::ParameterName, 'With --dry-run, print the values instead of their sizes')
-            [CompletionResult]::new('--yes', '--yes', [CompletionResultType]::ParameterName, 'Skip the confirmations of --exact: if none of the keys existed then, and for another cluster''s keys')
+            [CompletionResult]::new('--yes', '--yes', [CompletionResultType]::ParameterName, 'Skip the confirmations, such as that for a source that lacks writes')
             [CompletionResult]::new('--base64', '--base64', [CompletionResultType]::ParameterName, 'Read KEY or PREFIX as base64, and print keys and values as base64')
             [CompletionResult]::new('-q', '-q', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
             [CompletionResult]::new('--quiet', '--quiet', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
@@ -2810,7 +2811,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             break
         }
         'raftctl;cluster;logs' {
-            [CompletionResult]::new('--since', '--since', [CompletionResultType]::ParameterName, 'Show only lines since this time (UTC) or age, such as 10m')
+            [CompletionResult]::new('--since', '--since', [CompletionResultType]::ParameterName, 'Show only lines since this time or age, such as 10m')
             [CompletionResult]::new('--until', '--until', [CompletionResultType]::ParameterName, 'Show only lines up to this time')
             [CompletionResult]::new('--level', '--level', [CompletionResultType]::ParameterName, 'Minimum level: error, warn, info or debug')
             [CompletionResult]::new('-n', '-n', [CompletionResultType]::ParameterName, 'Show only the last N matching lines of all nodes together')

@@ -909,7 +909,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__cert__subcmd__issue)
-            opts="-o -q -v -h --role --name --all --out --days --renewable --prefix --backups --ca --force --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --role --name --all --out --days --renewable --prefix --backups --ca --force --yes --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

@@ -282,7 +282,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --key 'Show only commands on this key'
             cand --prefix 'Show only commands on keys with this prefix'
             cand --session 'Show only writes of the session whose ID starts with this, as shown by -o json'
-            cand --since 'Show only entries written since this time (UTC) or age, such as 10m'
+            cand --since 'Show only entries written since this time or age, such as 10m'
             cand --until 'Show only entries written up to this time; a date includes its whole day'
             cand --size 'Show only entries with this payload size (inclusive): 1KiB..64KiB, 1MiB.., ..100B'
             cand --text 'Show only entries that contain this text in the key, the value, the call or the member change'
@@ -348,7 +348,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --key 'Show only commands on this key'
             cand --prefix 'Show only commands on keys with this prefix'
             cand --session 'Show only writes of the session whose ID starts with this, as shown by -o json'
-            cand --since 'Show only entries written since this time (UTC) or age, such as 10m'
+            cand --since 'Show only entries written since this time or age, such as 10m'
             cand --until 'Show only entries written up to this time; a date includes its whole day'
             cand --size 'Show only entries with this payload size (inclusive): 1KiB..64KiB, 1MiB.., ..100B'
             cand --text 'Show only entries that contain this text in the key, the value, the call or the member change'
@@ -964,7 +964,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;events'= {
-            cand --since 'Show only events since this time (UTC) or age, such as 10m'
+            cand --since 'Show only events since this time or age, such as 10m'
             cand --node 'Show only events of this node (a name, or `leader`)'
             cand --what 'Show only events with this name; repeatable'
             cand --count 'Show only the last N events; with --follow, exit after N new ones'
@@ -1330,6 +1330,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --renewable 'Let the holder renew the certificate until it is revoked; commands of raftctl do that automatically'
             cand --backups 'Let a reader or client save backups and read the log, which contain all keys and etcd password hashes'
             cand --force 'Overwrite an existing identity'
+            cand --yes 'Skip the confirmation for more rights than an earlier certificate of NAME has'
             cand -q 'Print only errors to stderr'
             cand --quiet 'Print only errors to stderr'
             cand -v 'Print more details to stderr'
@@ -1576,7 +1577,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --exact 'Also change and remove keys that are different now or new, so that the prefix is exactly as it was'
             cand --dry-run 'Show what would be put, changed and removed, without changing anything'
             cand --values 'With --dry-run, print the values instead of their sizes'
-            cand --yes 'Skip the confirmations of --exact: if none of the keys existed then, and for another cluster''s keys'
+            cand --yes 'Skip the confirmations, such as that for a source that lacks writes'
             cand --base64 'Read KEY or PREFIX as base64, and print keys and values as base64'
             cand -q 'Print only errors to stderr'
             cand --quiet 'Print only errors to stderr'
@@ -2676,7 +2677,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --help 'Print help (see more with ''--help'')'
         }
         &'raftctl;cluster;logs'= {
-            cand --since 'Show only lines since this time (UTC) or age, such as 10m'
+            cand --since 'Show only lines since this time or age, such as 10m'
             cand --until 'Show only lines up to this time'
             cand --level 'Minimum level: error, warn, info or debug'
             cand -n 'Show only the last N matching lines of all nodes together'

@@ -281,7 +281,7 @@ tick\t'Clock update without a command'"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l key -d 'Show only commands on this key' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l prefix -d 'Show only commands on keys with this prefix' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l session -d 'Show only writes of the session whose ID starts with this, as shown by -o json' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l since -d 'Show only entries written since this time (UTC) or age, such as 10m' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l since -d 'Show only entries written since this time or age, such as 10m' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l until -d 'Show only entries written up to this time; a date includes its whole day' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l size -d 'Show only entries with this payload size (inclusive): 1KiB..64KiB, 1MiB.., ..100B' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l text -d 'Show only entries that contain this text in the key, the value, the call or the member change' -r
@@ -349,7 +349,7 @@ tick\t'Clock update without a command'"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l key -d 'Show only commands on this key' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l prefix -d 'Show only commands on keys with this prefix' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l session -d 'Show only writes of the session whose ID starts with this, as shown by -o json' -r
-complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l since -d 'Show only entries written since this time (UTC) or age, such as 10m' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l since -d 'Show only entries written since this time or age, such as 10m' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l until -d 'Show only entries written up to this time; a date includes its whole day' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l size -d 'Show only entries with this payload size (inclusive): 1KiB..64KiB, 1MiB.., ..100B' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l text -d 'Show only entries that contain this text in the key, the value, the call or the member change' -r
@@ -935,7 +935,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and __fish_seen_subcommand_from transfer" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and __fish_seen_subcommand_from transfer" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand leader; and __fish_seen_subcommand_from transfer" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand events" -l since -d 'Show only events since this time (UTC) or age, such as 10m' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand events" -l since -d 'Show only events since this time or age, such as 10m' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand events" -l node -d 'Show only events of this node (a name, or `leader`)' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand events" -l what -d 'Show only events with this name; repeatable' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand events" -l count -d 'Show only the last N events; with --follow, exit after N new ones' -r
@@ -1283,6 +1283,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_su
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l renewable -d 'Let the holder renew the certificate until it is revoked; commands of raftctl do that automatically'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l backups -d 'Let a reader or client save backups and read the log, which contain all keys and etcd password hashes'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l force -d 'Overwrite an existing identity'
+complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -l yes -d 'Skip the confirmation for more rights than an earlier certificate of NAME has'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cert; and __fish_seen_subcommand_from issue" -s h -l help -d 'Print help (see more with \'--help\')'
@@ -1517,7 +1518,7 @@ complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l all -d 'Rest
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l exact -d 'Also change and remove keys that are different now or new, so that the prefix is exactly as it was'
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l dry-run -d 'Show what would be put, changed and removed, without changing anything'
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l values -d 'With --dry-run, print the values instead of their sizes'
-complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l yes -d 'Skip the confirmations of --exact: if none of the keys existed then, and for another cluster\'s keys'
+complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l yes -d 'Skip the confirmations, such as that for a source that lacks writes'
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -l base64 -d 'Read KEY or PREFIX as base64, and print keys and values as base64'
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand restore" -s v -l verbose -d 'Print more details to stderr'
@@ -2564,7 +2565,7 @@ never\t''"
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -s q -l quiet -d 'Print only errors to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -s v -l verbose -d 'Print more details to stderr'
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from diff" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from logs" -l since -d 'Show only lines since this time (UTC) or age, such as 10m' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from logs" -l since -d 'Show only lines since this time or age, such as 10m' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from logs" -l until -d 'Show only lines up to this time' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from logs" -l level -d 'Minimum level: error, warn, info or debug' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand cluster; and __fish_seen_subcommand_from logs" -s n -l lines -d 'Show only the last N matching lines of all nodes together' -r

@@ -412,25 +412,22 @@ pub fn instant(text: &str) -> Result<jiff::Timestamp, String> {
     instant_from(text, jiff::Timestamp::now())
 }
 
-/// The value of `--since` or `--until`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct SpanEnd {
-    pub time: jiff::Timestamp,
-    /// The same text as a time of this machine's zone, if that is another time.
-    pub local: Option<(jiff::Timestamp, Offset)>,
-}
-
-/// `instant`, with the other reading of a time without a zone.
-pub fn span_end(text: &str) -> Result<SpanEnd, String> {
+/// `instant` for `--since` and `--until`. A time without a zone is refused if this machine's zone makes it another one.
+pub fn span_end(text: &str) -> Result<jiff::Timestamp, String> {
     let (now, zone) = (jiff::Timestamp::now(), TimeZone::system());
     let (time, typed) = (instant_from(text, now)?, TypedTime::read(text, now)?);
-    let local = typed.in_zone(&zone, now, 0).ok().filter(|local| typed.offset.is_none() && *local != time);
-    Ok(SpanEnd { time, local: local.map(|local| (local, zone.to_offset(local))) })
+    match typed.in_zone(&zone, now, 0).ok().filter(|local| typed.offset.is_none() && *local != time) {
+        Some(local) => Err(without_zone(local.display_with_offset(zone.to_offset(local)), time)),
+        None => Ok(time),
+    }
+}
+
+fn without_zone(local: impl std::fmt::Display, utc: jiff::Timestamp) -> String {
+    format!("it has no time zone; use {local} for this machine's time, or {utc} for UTC")
 }
 
 /// `span_end` for `--until`, where a date includes its whole day.
-pub fn span_until(text: &str) -> Result<SpanEnd, String> {
+pub fn span_until(text: &str) -> Result<jiff::Timestamp, String> {
     match text.trim().parse::<jiff::civil::Date>() {
         Ok(date) if !text.trim().contains(['T', 't', ' ']) => span_end(&format!("{date} 23:59:59.999")),
         _ => span_end(text),
@@ -471,7 +468,7 @@ fn past_instant_from(text: &str, now: jiff::Timestamp, local: &TimeZone) -> Resu
         if let Some(repeated) = repeated.filter(|repeated| *repeated != last_local && is_past(*repeated)) {
             local = format!("{local} or {}", with_offset(repeated, second));
         }
-        return Err(format!("it has no time zone; use {local} for this machine's time, or {last_time} for UTC"));
+        return Err(without_zone(local, last_time));
     }
     match (is_past(time), is_past(last_time)) {
         (true, _) => Ok(time),

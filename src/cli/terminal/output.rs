@@ -22,7 +22,7 @@ use raftctl_inspect::text::has_ascii_control;
 use raftctl_kv::codec::text::json::in_one_line;
 use unicode_width::UnicodeWidthStr as _;
 
-use crate::base::arguments::{ColorWhen, OutputFormat, SpanEnd};
+use crate::base::arguments::{ColorWhen, OutputFormat};
 use crate::base::failure::{to_json, to_text};
 pub use raftctl_inspect::text::{PREVIEW_CHARACTERS, printable, start_within};
 use raftctl_system::terminal::is_reader_gone;
@@ -284,18 +284,10 @@ impl Printer {
         self.write_stderr(&format!("{text}\n"));
     }
 
-    /// Warns if the user may have meant local times, or if no event can lie between the two.
-    pub fn check_span(&self, since: Option<SpanEnd>, until: Option<SpanEnd>) {
-        for (flag, end) in [("--since", since), ("--until", until)] {
-            if let Some(SpanEnd { time, local: Some((local, offset)) }) = end {
-                let local = local.display_with_offset(offset);
-                self.alert(format_args!(
-                    "{flag} has no time zone, so it is {time}; for this machine's time, use {local}"
-                ));
-            }
-        }
-        let Some(since) = since.map(|since| since.time) else { return };
-        if let Some(until) = until.map(|until| until.time).filter(|until| *until < since) {
+    /// Warns if no event can lie between the two.
+    pub fn check_span(&self, since: Option<jiff::Timestamp>, until: Option<jiff::Timestamp>) {
+        let Some(since) = since else { return };
+        if let Some(until) = until.filter(|until| *until < since) {
             self.warning(format_args!("--since {since:.0} is after --until {until:.0}; times are UTC"));
         } else if since > jiff::Timestamp::now() {
             self.warning(format_args!("--since {since:.0} is in the future; times are UTC"));

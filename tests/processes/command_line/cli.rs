@@ -421,7 +421,7 @@ fn the_last_lines_of_all_nodes_are_found_by_time_and_level_however_large_the_log
     assert_eq!(shown(&["-n", "4"]), "3456");
     assert_eq!(shown(&["--tail", "2"]), "3456", "of each node");
     assert_eq!(shown(&["-n", "2", "--level", "warn"]), "24");
-    assert_eq!(shown(&["-n", "2", "--until", "2026-11-24 10:00:03"]), "23");
+    assert_eq!(shown(&["-n", "2", "--until", "2026-11-24 10:00:03Z"]), "23");
     assert_eq!(shown(&["n2", "--since", "2026-11-24T11:00:03+01:00"]), "35");
     let mut child =
         home.raftctl(&["cluster", "logs", "-n", "1", "-f"]).stdout(Stdio::piped()).spawn().expect("the binary runs");

@@ -499,7 +499,7 @@ fn the_commands_for_logs_read_times_like_the_others() {
         Ran::from(raftctl(home.0.path(), words).env("TZ", "CET-1CEST,M3.5.0,M10.5.0/3").output().expect("it runs"))
     };
     let shown = in_berlin(&["log", "show", "n1", "--since", "2020-01-01 14:01"]);
-    assert!(shown.exit == 0 && shown.stderr.contains("2020-01-01T14:01:00+01:00"), "{shown:?}");
+    assert!(is_refused(&shown, "2020-01-01T14:01:00+01:00"), "{shown:?}");
     let repeated = in_berlin(&["get", "k", "--at", "2020-10-25 02:30"]);
     assert!(is_refused(&repeated, "02:30:00+02:00") && is_refused(&repeated, "02:30:00+01:00"), "{repeated:?}");
 }

@@ -13,7 +13,7 @@ use raftctl_storage::layout;
 use super::log_lines::{node_style, print_line};
 use super::nodes::named_nodes;
 use crate::Context;
-use crate::base::arguments::{SpanEnd, node_name, span_end, span_until};
+use crate::base::arguments::{node_name, span_end, span_until};
 use crate::base::facts;
 use crate::connection::logged_events::note_rotated;
 use crate::targets::selection::{self, LocalNode};
@@ -27,7 +27,7 @@ Examples:
   raftctl cluster logs
   raftctl cluster logs -n 20 -f
   raftctl cluster logs n1 n2 --level warn --since 1h
-  raftctl cluster logs --since '2026-12-18 10:00' --until '2026-12-18 10:30'
+  raftctl cluster logs --since '2026-12-18 10:00Z' --until '2026-12-18 10:30Z'
 
 Lines of all nodes are sorted by time. A TIME is 2026-12-18, '2026-12-18 10:00', 10:00 (today), RFC 3339, or 10m for ten
 minutes ago. Times without a zone are UTC, as in the log.")]
@@ -41,13 +41,13 @@ pub struct Args {
     #[arg(short, long)]
     pub follow: bool,
 
-    /// Show only lines since this time (UTC) or age, such as 10m
+    /// Show only lines since this time or age, such as 10m
     #[arg(long, value_name = "TIME", value_parser = span_end)]
-    pub since: Option<SpanEnd>,
+    pub since: Option<jiff::Timestamp>,
 
     /// Show only lines up to this time
     #[arg(long, value_name = "TIME", value_parser = span_until, conflicts_with = "follow")]
-    pub until: Option<SpanEnd>,
+    pub until: Option<jiff::Timestamp>,
 
     /// Minimum level: error, warn, info or debug
     #[arg(long, value_name = "LEVEL", value_parser = level, add = ArgValueCandidates::new(levels))]
@@ -84,7 +84,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let styles = nodes.iter().map(|node| all.iter().position(|one| one == node).map_or(Style::new(), node_style));
     let styles: Vec<Style> = styles.collect();
     context.printer.check_span(arguments.since, arguments.until);
-    let [since, until] = [arguments.since, arguments.until].map(|end| end.map(|end| end.time));
+    let [since, until] = [arguments.since, arguments.until];
     let wanted = LineFilter { since, until, level: arguments.level };
     note_rotated(context, nodes.iter().map(|node| node.directory.as_path()));
     let (mut logs, mut tailers) = (Vec::new(), Vec::new());
@@ -139,8 +139,8 @@ impl Args {
     fn options(&self) -> Vec<String> {
         let options = [
             self.follow.then(|| "--follow".to_owned()),
-            self.since.map(|since| format!("--since={}", since.time)),
-            self.until.map(|until| format!("--until={}", until.time)),
+            self.since.map(|since| format!("--since={since}")),
+            self.until.map(|until| format!("--until={until}")),
             self.level.map(|level| format!("--level={}", level.word().to_lowercase())),
             self.tail.or(self.lines).map(|count| format!("--tail={count}")),
         ];

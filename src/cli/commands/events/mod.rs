@@ -9,7 +9,7 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_story::Record;
 
 use crate::Context;
-use crate::base::arguments::{SpanEnd, node_name, span_end};
+use crate::base::arguments::{node_name, span_end};
 use crate::base::facts;
 use crate::base::files::check_output_file;
 use crate::connection::events::{past, refuse_if_denied, view};
@@ -41,9 +41,9 @@ pub struct Args {
     #[arg(short, long)]
     pub follow: bool,
 
-    /// Show only events since this time (UTC) or age, such as 10m
+    /// Show only events since this time or age, such as 10m
     #[arg(long, value_name = "TIME", value_parser = span_end)]
-    pub since: Option<SpanEnd>,
+    pub since: Option<jiff::Timestamp>,
 
     /// Show only events of this node (a name, or `leader`)
     #[arg(long, value_name = "NODE", value_parser = node_name, add = ArgValueCandidates::new(completions::node_names))]
@@ -175,7 +175,7 @@ impl<'a> Listing<'a> {
     }
 
     fn is_in_time(&self, record: &Record) -> bool {
-        self.arguments.since.is_none_or(|since| self.times.of(record.at_us) >= since.time)
+        self.arguments.since.is_none_or(|since| self.times.of(record.at_us) >= since)
     }
 
     fn is_shown(&self, record: &Record) -> bool {

@@ -10,7 +10,7 @@ use raftctl_kv::codec::settings::parse_size;
 
 use super::reading::Reading;
 use crate::Context;
-use crate::base::arguments::{Range, SpanEnd, range, span_end, span_until};
+use crate::base::arguments::{Range, range, span_end, span_until};
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct Filters {
@@ -38,13 +38,13 @@ pub struct Filters {
     #[arg(long, value_name = "SESSION", value_parser = session, help_heading = "Filters")]
     pub session: Option<String>,
 
-    /// Show only entries written since this time (UTC) or age, such as 10m
+    /// Show only entries written since this time or age, such as 10m
     #[arg(long, value_name = "TIME", value_parser = span_end, help_heading = "Filters")]
-    pub since: Option<SpanEnd>,
+    pub since: Option<jiff::Timestamp>,
 
     /// Show only entries written up to this time; a date includes its whole day
     #[arg(long, value_name = "TIME", value_parser = span_until, help_heading = "Filters")]
-    pub until: Option<SpanEnd>,
+    pub until: Option<jiff::Timestamp>,
 
     /// Show only entries with this payload size (inclusive): 1KiB..64KiB, 1MiB.., ..100B
     #[arg(long, value_name = "RANGE", value_parser = size_range, help_heading = "Filters")]
@@ -78,8 +78,8 @@ impl Filters {
             key: self.key.clone().map(OsString::into_vec),
             prefix: self.prefix.clone().map(OsString::into_vec),
             session: self.session.clone(),
-            since_ms: self.since.map(|since| millis(since.time)),
-            until_ms: self.until.map(|until| millis(until.time)),
+            since_ms: self.since.map(millis),
+            until_ms: self.until.map(millis),
             size_bytes: self.size.map(ends),
             text: self.text.clone().map(OsString::into_vec),
         }
