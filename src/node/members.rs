@@ -86,6 +86,8 @@ pub struct MembershipSync {
     needed_hosts: Vec<String>,
     /// Peers whose certificates this node has refused since they were last connected.
     pub distrusted: Distrusted,
+    /// Whether the node has a shared secret, with which it could get the CA key again at any time.
+    pub has_secret: bool,
 }
 
 impl MembershipSync {
@@ -123,6 +125,7 @@ impl MembershipSync {
             followed,
             has_leaving_peers,
             members,
+            has_secret: false,
             renewals_waiting,
             changes_waiting: BTreeMap::new(),
             needed_hosts: needed,
@@ -203,7 +206,8 @@ impl MembershipSync {
         let (at, config) = (core.config_index(), core.config());
         let is_demoted = config.is_member(core.id()) && surplus_keys::is_without_vote(config, core.id());
         let has_key = || !self.access.is_key_external() && surplus_keys::has_authority(self.access.directory());
-        (is_demoted && core.commit() >= at && has_key()).then(|| (at, Arc::clone(config)))
+        // A node with the secret needs the key to apply its cluster file, which may promote it again.
+        (is_demoted && !self.has_secret && core.commit() >= at && has_key()).then(|| (at, Arc::clone(config)))
     }
 
     /// Whether another node may have the authority's key. A single voter has that key itself, unless the admin keeps

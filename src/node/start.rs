@@ -323,7 +323,8 @@ async fn run_until_stopped(
     let access = AccessControl::open(&options.dir, setup.identity.clone());
     let rules = Arc::new(known.last().map(|(_, config)| ClientRules::of(config)).unwrap_or_default());
     let hosts = hosts_of(&options.dir, &file)?;
-    let membership = MembershipSync::open(access, setup.members.clone(), Arc::clone(&rules), hosts);
+    let mut membership = MembershipSync::open(access, setup.members.clone(), Arc::clone(&rules), hosts);
+    membership.has_secret = options.secret.is_some();
     let (mut transport, events) = start_transport(setup, &options, &file, memory.budget(), &log)?;
     transport.set_client_rules(rules).map_err(NodeError::Bind)?;
     // The transport has not run yet, so no peer has heard of this start before it is recorded.
