@@ -6,6 +6,7 @@
 
 mod claims;
 mod footprint;
+mod table;
 #[cfg(test)]
 mod tests;
 
@@ -21,15 +22,14 @@ use crate::session::{Numbered, Session};
 use claims::{Claims, LastWrites};
 pub use footprint::Footprint;
 use footprint::{Claim, Kind, Name, name_of_attached_key, name_of_key};
+use table::Table;
 
 /// The open requests that keep their order.
 #[derive(Default)]
 pub(crate) struct Order {
-    /// By their numbers, which count the submitted requests. Boxed, because the map moves its values at each change.
-    requests: BTreeMap<u64, Box<Request>>,
+    requests: Table<Request>,
     claims: Claims,
     last_writes: LastWrites,
-    next_number: u64,
     next_attempt: u64,
     /// Requests that wait for an earlier one, including those in `woken`.
     waiting_count: usize,
@@ -91,23 +91,21 @@ pub(crate) enum Route {
 impl Order {
     /// Returns the number of the request.
     pub fn add(&mut self, footprint: Footprint, deadline: Time, now: Time) -> u64 {
-        let number = self.next_number;
-        self.next_number += 1;
         self.active_count += 1;
-        self.claims.insert(number, &footprint.claims);
         let timeout = deadline.since(now);
         let attached = footprint.lease.map_or_else(Vec::new, |id| {
             self.claims.written_in(&Claim::attachments(false, id)).map(name_of_attached_key).collect()
         });
         let request =
             Request { footprint, state: State::Unsent, timeout, progress: now, successors: Vec::new(), attached };
-        self.requests.insert(number, Box::new(request));
+        let number = self.requests.insert(request);
+        self.claims.insert(number, &self.requests[number].footprint.claims);
         number
     }
 
     /// Lets a waiting request for a lease conflict only with that lease's keys, which the cluster has listed since `add`.
     pub fn limit_to_keys(&mut self, number: u64, keys: &[Vec<u8>]) {
-        let request = self.requests.get_mut(&number).expect("the request is open");
+        let request = &mut self.requests[number];
         if matches!(request.state, State::Waiting(_)) {
             self.claims.remove(number, request.footprint.claims.clone());
             request.footprint.limit_to_keys(keys.iter().map(|key| name_of_key(key)).chain(request.attached.drain(..)));
@@ -124,14 +122,14 @@ impl Order {
     /// Returns the attempts that the request must follow on this route. None if it waits instead; `next_woken` then
     /// returns its `id` later.
     pub fn predecessors(&mut self, number: u64, id: u64, route: Route) -> Option<Vec<u64>> {
-        let footprint = &self.requests[&number].footprint;
+        let footprint = &self.requests[number].footprint;
         let mut earlier = Vec::new();
         footprint.claims.iter().for_each(|claim| self.claims.find_conflicts(number, claim, &mut earlier));
         earlier.sort_unstable();
         earlier.dedup();
         let mut after = Vec::new();
         for other in earlier.into_iter().rev() {
-            let request = &self.requests[&other];
+            let request = &self.requests[other];
             let may_follow = footprint.is_write() && request.footprint.kind == Kind::Write;
             match (request.state, route) {
                 // The next leader may let it follow.
@@ -142,7 +140,7 @@ impl Order {
                     after.push(attempt);
                 }
                 _ => {
-                    self.request(other).successors.push(number);
+                    self.requests[other].successors.push(number);
                     self.set_state(number, State::Waiting(id));
                     return None;
                 }
@@ -154,7 +152,7 @@ impl Order {
     /// Notes that a request is sent. Returns the order that the leader must check, if any.
     pub fn note_sent(&mut self, number: u64, route: Route, after: Vec<u64>) -> Option<WriteOrder> {
         match route {
-            Route::Checked(path) if self.requests[&number].footprint.is_write() => {
+            Route::Checked(path) if self.requests[number].footprint.is_write() => {
                 self.next_attempt += 1;
                 self.set_state(number, State::Followable(path, self.next_attempt));
                 self.wake_successors(number);
@@ -169,7 +167,7 @@ impl Order {
 
     /// The revision that a stale read must see; none for other requests.
     pub fn revision_to_see(&self, number: u64) -> Option<Index> {
-        let Footprint { kind, claims, .. } = &self.requests[&number].footprint;
+        let Footprint { kind, claims, .. } = &self.requests[number].footprint;
         (*kind == Kind::StaleRead).then(|| self.last_writes.of(claims))
     }
 
@@ -179,7 +177,7 @@ impl Order {
 
     /// Notes an answer of the cluster. That of a write has its revision.
     pub fn note_answered(&mut self, number: u64, revision: Option<Index>, now: Time) {
-        let request = self.requests.get_mut(&number).expect("the request is open");
+        let request = &mut self.requests[number];
         (request.progress, self.answered) = (now, now);
         if let Some(revision) = revision {
             self.last_writes.note(&request.footprint.claims, revision);
@@ -199,7 +197,7 @@ impl Order {
             let holds_up = unknown.zip(session).is_some_and(|(write, session)| session.could_apply_later(write));
             if !holds_up {
                 self.wake_successors(*number);
-                let request = self.requests.remove(number).expect("it is released once");
+                let request = self.requests.remove(*number);
                 self.claims.remove(*number, request.footprint.claims);
             }
             holds_up
@@ -215,9 +213,9 @@ impl Order {
     pub fn next_woken(&mut self) -> Option<u64> {
         while self.active_count < self.active_max.unwrap_or(REQUESTS_OPEN_MAX) {
             let number = self.woken.pop_front()?;
-            if let Some(State::Waiting(id)) = self.requests.get(&number).map(|request| request.state) {
+            if let Some(State::Waiting(id)) = self.requests.get_mut(number).map(|request| request.state) {
                 self.set_state(number, State::Unsent);
-                self.request(number).progress = self.answered.max(self.requests[&number].progress);
+                self.requests[number].progress = self.answered.max(self.requests[number].progress);
                 return Some(id);
             }
         }
@@ -231,8 +229,9 @@ impl Order {
             return;
         }
         let mut inherited: BTreeMap<u64, Time> = self.woken.iter().map(|number| (*number, self.answered)).collect();
-        for (number, request) in &mut self.requests {
-            request.progress = request.progress.max(inherited.remove(number).unwrap_or_default());
+        for number in self.requests.numbers() {
+            let request = &mut self.requests[number];
+            request.progress = request.progress.max(inherited.remove(&number).unwrap_or_default());
             inherited.extend(request.successors.iter().map(|successor| (*successor, request.progress)));
             if let State::Waiting(id) = request.state
                 && let Some(pending) = slab.find(id)
@@ -244,7 +243,7 @@ impl Order {
 
     /// The deadline of a request that has just stopped waiting.
     pub fn deadline(&self, number: u64) -> Time {
-        let request = &self.requests[&number];
+        let request = &self.requests[number];
         request.progress + request.timeout
     }
 
@@ -254,10 +253,10 @@ impl Order {
     }
 
     fn wake_successors(&mut self, number: u64) {
-        let request = self.request(number);
+        let request = &mut self.requests[number];
         let (successors, progress) = (core::mem::take(&mut request.successors), request.progress);
         for successor in successors {
-            if let Some(request) = self.requests.get_mut(&successor) {
+            if let Some(request) = self.requests.get_mut(successor) {
                 request.progress = request.progress.max(progress);
                 self.woken.push_back(successor);
             }
@@ -265,7 +264,7 @@ impl Order {
     }
 
     fn set_state(&mut self, number: u64, state: State) {
-        match core::mem::replace(&mut self.request(number).state, state) {
+        match core::mem::replace(&mut self.requests[number].state, state) {
             State::Waiting(_) => self.waiting_count -= 1,
             State::Ended => unreachable!("a request ends once"),
             State::Unsent | State::Followable(..) | State::Sent => self.active_count -= 1,
@@ -275,9 +274,5 @@ impl Order {
             State::Ended => {}
             State::Unsent | State::Followable(..) | State::Sent => self.active_count += 1,
         }
-    }
-
-    fn request(&mut self, number: u64) -> &mut Request {
-        self.requests.get_mut(&number).expect("the request is open")
     }
 }

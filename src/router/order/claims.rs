@@ -59,6 +59,7 @@ impl Claims {
     pub fn find_conflicts(&self, number: u64, claim: &Claim, found: &mut Vec<u64>) {
         let mut from = 0;
         if claim.end.is_none()
+            && !self.writing.single.is_empty()
             && let Some((name, last)) = self.writing.single.range(..(claim.first.clone(), number)).next_back()
             && *name == claim.first
         {

@@ -134,8 +134,8 @@ struct Pipe<'a> {
     client: Client,
     timeout: Duration,
     limit: usize,
-    /// Open requests by their token in the client.
-    open: BTreeMap<u64, Open>,
+    /// Open requests by their token in the client. Boxed, because the map moves its values at each change.
+    open: BTreeMap<u64, Box<Open>>,
     /// Size of their lines.
     open_bytes: usize,
     /// A request that waits for a place among the open ones, and the size of its line.
@@ -168,6 +168,8 @@ type StatusRequest<'a> = Pin<Box<dyn Future<Output = Result<ClusterReport, Failu
 
 struct Open {
     id: Value,
+    /// The id as JSON text; none if it is null.
+    id_text: Option<String>,
     base64: bool,
     /// How to read the reply; none for watches, locks and status requests.
     reply: Option<ReplyKind>,
@@ -224,7 +226,7 @@ impl<'a> Pipe<'a> {
     /// Waits a moment for the open writes. One of them may have ended a lock, and programs expect its answer first.
     async fn finish_writes(&mut self) {
         let (until, mut done) = (tokio::time::Instant::now() + CAUSE_WAIT_MAX, Vec::new());
-        while self.open.values().any(Open::is_write)
+        while self.open.values().any(|open| open.is_write())
             && tokio::time::Instant::now() < until
             && tokio::time::timeout_at(until, self.client.completions(&mut done)).await.is_ok()
         {
@@ -300,13 +302,19 @@ impl<'a> Pipe<'a> {
     }
 
     fn begin(&mut self, line: Line, line_bytes: usize) {
-        let key = line.id.to_string();
-        if !line.id.is_null() && self.ids.contains_key(&key) {
+        if line.id_text.as_ref().is_some_and(|text| self.ids.contains_key(text)) {
             let refused = Refused { id: line.id, message: "this id is already in use".to_owned() };
             return self.print(&protocol::invalid(&refused, self.line));
         }
         let timeout = line.timeout.unwrap_or(self.timeout);
-        let open = Open { id: line.id, base64: line.base64, reply: None, hides_values: false, line_bytes };
+        let open = Open {
+            id: line.id,
+            id_text: line.id_text,
+            base64: line.base64,
+            reply: None,
+            hides_values: false,
+            line_bytes,
+        };
         match line.request {
             PipeRequest::Data { request, hides_values } => {
                 let token = self.register(Open { reply: Some(request.reply_kind()), hides_values, ..open });
@@ -358,11 +366,11 @@ impl<'a> Pipe<'a> {
     fn register(&mut self, open: Open) -> u64 {
         let token = self.next_token;
         self.next_token += 1;
-        if !open.id.is_null() {
-            self.ids.insert(open.id.to_string(), token);
+        if let Some(text) = &open.id_text {
+            self.ids.insert(text.clone(), token);
         }
         self.open_bytes += open.line_bytes;
-        self.open.insert(token, open);
+        self.open.insert(token, Box::new(open));
         token
     }
 
@@ -521,10 +529,12 @@ impl<'a> Pipe<'a> {
     }
 
     fn close(&mut self, token: u64) -> Open {
-        let open = self.open.remove(&token).expect("a request completes once");
+        let open = *self.open.remove(&token).expect("a request completes once");
         self.open_bytes -= open.line_bytes;
         self.answered.remove(&token);
-        self.ids.remove(&open.id.to_string());
+        if let Some(text) = &open.id_text {
+            self.ids.remove(text);
+        }
         open
     }
 

@@ -62,6 +62,8 @@ const ALTERNATIVES: [(&str, &[&str]); 4] = [
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Line {
     pub id: Value,
+    /// The id as JSON text; none if it is null.
+    pub id_text: Option<String>,
     pub timeout: Option<Duration>,
     pub request: PipeRequest,
     /// Whether keys and values are base64 in this request and its answer.
@@ -114,12 +116,12 @@ fn in_line(error: &serde_json::Error) -> String {
 /// The fault of the line, and its id if that could be read.
 pub(crate) fn parse(text: &[u8]) -> Result<Line, Refused> {
     let no_id = |message: String| Refused { id: Value::Null, message };
-    let no_json = |error: serde_json::Error| no_id(format!("invalid JSON: {}", in_line(&error)));
-    let whole: &RawValue = serde_json::from_slice(text).map_err(no_json)?;
-    if !whole.get().starts_with('{') {
-        return Err(no_id("a request must be a JSON object".to_owned()));
-    }
-    let Request { mut fields, texts, duplicate, id_text } = serde_json::from_slice(text).map_err(no_json)?;
+    let Request { mut fields, texts, duplicate, id_text } = serde_json::from_slice(text).map_err(|error| {
+        no_id(match serde_json::from_slice::<&RawValue>(text) {
+            Ok(whole) if !whole.get().starts_with('{') => "a request must be a JSON object".to_owned(),
+            whole => format!("invalid JSON: {}", in_line(&whole.err().unwrap_or(error))),
+        })
+    })?;
     let id = fields.remove("id").unwrap_or(Value::Null);
     match &id {
         Value::Null | Value::Number(_) => {}
@@ -140,7 +142,7 @@ pub(crate) fn parse(text: &[u8]) -> Result<Line, Refused> {
     }
     let mut reader = Fields { fields, texts, base64: false };
     match reader.line(&id) {
-        Ok(line) => Ok(line),
+        Ok(line) => Ok(Line { id_text: (!id.is_null()).then_some(shown), ..line }),
         Err(message) => Err(Refused { id, message }),
     }
 }
@@ -215,7 +217,7 @@ impl Fields {
                 false => format!("`{name}` is not a field of {op}"),
             });
         }
-        Ok(Line { id: id.clone(), timeout, request, base64: self.base64 })
+        Ok(Line { id: id.clone(), id_text: None, timeout, request, base64: self.base64 })
     }
 
     fn request(&mut self, op: &str) -> Result<PipeRequest, String> {
