@@ -106,9 +106,8 @@ impl Request {
 
     fn with_backup(mut self, backup: Option<Backup>) -> Result<Request, Failure> {
         let Some((place, mut backup)) = self.arguments.restore.as_deref().zip(backup) else { return Ok(self) };
-        if let Some(description) = self.description.as_mut().filter(|_| !backup.is_of_etcd()) {
-            let needs_file = description.spec.has_hosts() && is_archive(place);
-            self.unpacked = needs_file.then(|| save_for_hosts(&mut backup)).transpose()?;
+        if let Some(description) = self.description.as_mut().filter(|_| is_archive(place)) {
+            self.unpacked = description.spec.has_hosts().then(|| save_for_hosts(&mut backup)).transpose()?;
             description.spec.inherited = Some(inherited_settings(&description.spec, &backup)?);
         }
         Ok(Request { backup: Some(backup), ..self })
