@@ -62,7 +62,7 @@ fn requests(sender: &Identity, receiver: NodeId) -> Vec<(String, WireAsk)> {
     ];
     let user_change = raftctl::client::encode_request(&StoreRequest::ChangeUsers(UserChange::TurnOff));
     let plain = [
-        ("change users", RequestBody::Write(user_change.into())),
+        ("change users", RequestBody::Write(user_change)),
         ("status", RequestBody::Status),
         ("metrics", RequestBody::Metrics),
         ("snapshot", RequestBody::Snapshot { at_least: Index(0) }),
