@@ -83,6 +83,8 @@ impl Drop for Temporary {
 /// An unfinished directory, which is removed with all its files.
 pub struct TemporaryDirectory {
     place: Temporary,
+    /// The directory for the caller: `place`, or one in it.
+    path: PathBuf,
     _held: Option<fs::File>,
 }
 
@@ -104,13 +106,13 @@ impl TemporaryDirectory {
     }
 
     fn create(place: Temporary) -> io::Result<TemporaryDirectory> {
-        let made = TemporaryDirectory { place, _held: None };
+        let made = TemporaryDirectory { path: place.path().to_owned(), place, _held: None };
         RealDisk.create_directory(made.path())?;
         Ok(made)
     }
 
     /// A private directory for data or keys below `TMPDIR`, which is removed however this process ends. `purpose`
-    /// becomes part of its name.
+    /// becomes its name.
     ///
     /// # Errors
     /// The directory cannot be created.
@@ -118,20 +120,24 @@ impl TemporaryDirectory {
         use std::os::unix::fs::DirBuilderExt as _;
         let parent = std::env::temp_dir();
         cleanup::remove_abandoned(&parent);
-        let path = parent.join(format!("{}{purpose}-{:016x}", cleanup::SCRATCH_PREFIX, rand::random::<u64>()));
-        fs::DirBuilder::new().mode(0o700).create(&path)?;
-        Ok(TemporaryDirectory { _held: cleanup::hold(&path), place: Temporary::at(path).with_cleanup() })
+        let outer = parent.join(format!("{}{:016x}", cleanup::SCRATCH_PREFIX, rand::random::<u64>()));
+        let create = |path: &Path| fs::DirBuilder::new().mode(0o700).create(path);
+        create(&outer)?;
+        // The caller gets an inner directory, because readers and writers of identities lock theirs.
+        let (path, _held) = (outer.join(purpose), cleanup::hold(&outer));
+        let made = TemporaryDirectory { place: Temporary::at(outer).with_cleanup(), path, _held };
+        create(made.path()).map(|()| made)
     }
 
     pub fn path(&self) -> &Path {
-        self.place.path()
+        &self.path
     }
 }
 
 impl Drop for TemporaryDirectory {
     fn drop(&mut self) {
         // No program reads a directory of this name that stays behind.
-        let _ = fs::remove_dir_all(self.path());
+        let _ = fs::remove_dir_all(self.place.path());
     }
 }
 
