@@ -2,6 +2,7 @@
 //!
 //! The estimate stops as soon as the read is known to be long, so it is quick itself.
 
+use crate::state_machine::queries::LEASES_MAX;
 use crate::state_machine::{KeyRange, KeyValueMap, LeaseId, RangeQuery, StoreQuery};
 
 /// Size up to which building an answer does not noticeably delay other requests.
@@ -10,8 +11,11 @@ pub const SHORT_BYTES_MAX: usize = 256 * 1024;
 /// Cost of reading a key in addition to that of its bytes, expressed in bytes.
 pub const KEY_COST_BYTES: usize = 256;
 
-/// Cost of passing over one change of the history or one lease, expressed in bytes.
+/// Cost of passing over one lease, expressed in bytes.
 const STEP_COST_BYTES: usize = 32;
+
+/// Cost of adding one change to the index of the history, expressed in bytes.
+const INDEXING_COST_BYTES: usize = 128;
 
 /// The work of one request, which may consist of several reads.
 pub struct ReadCost<'a> {
@@ -29,11 +33,11 @@ impl<'a> ReadCost<'a> {
     pub fn of_query(map: &'a KeyValueMap, query: &StoreQuery, is_limited: bool) -> ReadCost<'a> {
         let nothing = ReadCost::new(map);
         match query {
-            StoreQuery::Range { query, .. } => nothing.and_range(query),
+            StoreQuery::Range { query, skip } => nothing.and_part(query, *skip),
             StoreQuery::Sums { prefix, .. } => nothing.and_keys(&KeyRange::prefix(&prefix[..])),
             // The search for such leases may pass over all others.
             StoreQuery::Leases { from, .. } if is_limited => nothing.and_leases().and_leased_keys(*from, u64::MAX),
-            StoreQuery::Leases { from, limit, .. } => nothing.and_leases().and_leased_keys(*from, *limit),
+            StoreQuery::Leases { from, limit, .. } => nothing.and_leased_keys(*from, (*limit).clamp(1, LEASES_MAX)),
             _ => nothing,
         }
     }
@@ -42,21 +46,28 @@ impl<'a> ReadCost<'a> {
         self.bytes > SHORT_BYTES_MAX
     }
 
-    /// Adds a range query whose revision is an index. Its limit saves nothing, because all its keys are counted.
+    /// Adds a range query whose revision is an index.
     pub fn and_range(self, query: &RangeQuery) -> Self {
-        let cost = self.and_keys(&query.keys);
-        if query.revision == 0 { cost } else { cost.and_changes_after(query.revision) }
+        self.and_part(query, 0)
+    }
+
+    fn and_part(self, query: &RangeQuery, skip: u64) -> Self {
+        let map = self.map;
+        let earlier = map.readable(query.revision).ok().filter(|revision| *revision > 0);
+        let unindexed = earlier.map(|revision| map.history().unindexed_after(revision));
+        let mut cost = self.and_each(unindexed.map(|changes| changes.saturating_mul(INDEXING_COST_BYTES)));
+        if !cost.is_long() {
+            map.visit(query, skip, |bytes| {
+                cost.bytes += KEY_COST_BYTES + bytes;
+                !cost.is_long()
+            });
+        }
+        cost
     }
 
     pub fn and_keys(self, keys: &KeyRange) -> Self {
         let entries = self.map.entries_in(keys);
         self.and_each(entries.map(|entry| KEY_COST_BYTES + entry.key().len() + entry.value().len()))
-    }
-
-    /// Adds the way back to an earlier state, which passes over the later changes of all keys.
-    pub fn and_changes_after(self, index: u64) -> Self {
-        let changes = self.map.history().count_after(index);
-        self.and_each([changes.saturating_mul(STEP_COST_BYTES)])
     }
 
     /// Adds a pass over all leases.
@@ -67,8 +78,7 @@ impl<'a> ReadCost<'a> {
 
     fn and_leased_keys(self, from: LeaseId, limit: u64) -> Self {
         let leases = self.map.leases();
-        let later = leases.with_their_ids().skip_while(|(id, _)| *id < from);
-        let listed = later.take(usize::try_from(limit.max(1)).unwrap_or(usize::MAX));
+        let listed = leases.starting_at(from).take(usize::try_from(limit).unwrap_or(usize::MAX));
         self.and_each(listed.flat_map(|(id, _)| leases.keys_of(id)).map(|key| KEY_COST_BYTES + key.len()))
     }
 
@@ -121,7 +131,11 @@ mod tests {
         let lease = |id| StoreQuery::Leases { from: LeaseId(id), limit: 1, wants_keys: true };
         let cases = [
             (range("few/", 0), false),
-            (range("many/", 0), true),
+            (range("many/", 0), false),
+            (range("many/1", 8_900), false),
+            (StoreQuery::Range { query: RangeQuery::new(KeyRange::prefix("many/")), skip: 0 }, true),
+            (StoreQuery::Range { query: RangeQuery::new(KeyRange::prefix("many/")), skip: 8_900 }, false),
+            (StoreQuery::Range { query: RangeQuery::lock_holder(b"many"), skip: 0 }, true),
             (range("large", 0), true),
             (range("few/", 8_900), false),
             (range("few/", 3), true),
@@ -134,6 +148,10 @@ mod tests {
             assert_eq!(ReadCost::of_query(machine.map(), &query, false).is_long(), expected, "{query:?}");
         }
         assert!(ReadCost::of_query(machine.map(), &lease(1), true).is_long());
+        machine.find(&range("few/", 3), None).expect("the history reaches it");
+        let is_long = |prefix| ReadCost::of_query(machine.map(), &range(prefix, 3), false).is_long();
+        assert!(!is_long("few/"), "the first read has indexed the changes");
+        assert!(is_long("many/"), "all of its keys came later");
     }
 
     #[test]

@@ -5,11 +5,17 @@
 //! which costs several times as much to change.
 
 use core::cmp::Ordering;
+use core::ops::{Deref, DerefMut};
 
 use imbl::Vector;
 use triomphe::Arc;
 
 use super::history::Change;
+
+mod by_key;
+
+use by_key::Indexes;
+pub(super) use by_key::LaterChanges;
 
 /// Number of changes in one chunk: the most that a push copies while a clone shares the queue.
 const CHUNK_CHANGES: usize = 256;
@@ -18,7 +24,29 @@ const CHUNK_CHANGES: usize = 256;
 /// processor's caches by then, and waiting for one after the other would take a sixth of a write's time.
 const PREFETCHED_TOGETHER: usize = 16;
 
-type Chunk = Arc<Vec<Change>>;
+type Chunk = Arc<IndexedChanges>;
+
+#[derive(Clone, Debug, Default)]
+struct IndexedChanges {
+    changes: Vec<Change>,
+    indexes: Indexes,
+}
+
+impl Deref for IndexedChanges {
+    type Target = Vec<Change>;
+
+    #[inline]
+    fn deref(&self) -> &Vec<Change> {
+        &self.changes
+    }
+}
+
+impl DerefMut for IndexedChanges {
+    #[inline]
+    fn deref_mut(&mut self) -> &mut Vec<Change> {
+        &mut self.changes
+    }
+}
 
 /// The queue, in the order of the revisions, which never decrease.
 #[derive(Clone, Debug, Default)]
@@ -28,6 +56,8 @@ pub(super) struct Changes {
     skipped: usize,
     /// Full chunks.
     between: Vector<Chunk>,
+    /// Number of chunks that have left `between`.
+    passed: usize,
     newest: Chunk,
     len: usize,
 }
@@ -66,6 +96,7 @@ impl Changes {
     pub(super) fn take_back(&mut self) -> Option<Change> {
         if self.newest.is_empty() {
             self.newest = self.between.pop_back().unwrap_or_else(|| core::mem::take(&mut self.oldest));
+            Arc::make_mut(&mut self.newest).indexes = Indexes::default();
         }
         let change = Arc::make_mut(&mut self.newest).pop()?;
         self.len -= 1;
@@ -104,6 +135,7 @@ impl Changes {
         if self.oldest.len() == self.skipped {
             self.oldest = self.between.pop_front().unwrap_or_else(|| core::mem::take(&mut self.newest));
             self.skipped = 0;
+            self.passed += 1;
         }
     }
 

@@ -11,10 +11,10 @@ use std::collections::BTreeMap;
 
 use rapidhash::v3::rapidhash_v3;
 
-use super::changes::Changes;
+use super::changes::{Changes, LaterChanges};
 use super::deletions::{Deletions, RestoringDeletions};
 use super::kv::{Entry, KeyValueMap};
-use super::requests::LeaseId;
+use super::requests::{KeyBounds, KeyRange, LeaseId};
 
 /// First entry version in which clients written for etcd get the revision of the newest change as that of the store.
 /// Before, they get that of the newest entry.
@@ -540,6 +540,22 @@ impl History {
     /// Number of the changes of `after`.
     pub fn count_after(&self, revision: u64) -> usize {
         self.changes.count_after(revision)
+    }
+
+    /// The changes of `after` in a range. A pass over the changes of other keys is needed only once for all readers.
+    pub fn after_within<'a>(&'a self, revision: u64, keys: &KeyRange) -> impl Iterator<Item = &'a Change> {
+        let within = keys.bounds().into_iter().flat_map(move |bounds| self.changes.after_within(revision, bounds));
+        within.filter(|change| keys.contains(change.key()))
+    }
+
+    /// The changes of `after` within these bounds, in key order.
+    pub(super) fn by_key(&self, revision: u64, bounds: KeyBounds<'_>) -> LaterChanges<'_> {
+        self.changes.by_key(revision, bounds)
+    }
+
+    /// Number of changes, of any key, that the next call of `by_key` must sort for itself and for later calls.
+    pub(crate) fn unindexed_after(&self, revision: u64) -> usize {
+        self.changes.unindexed_after(revision)
     }
 }
 

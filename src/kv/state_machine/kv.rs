@@ -4,19 +4,20 @@
 //! gives the same outcomes (I5). A clone is a snapshot and costs the same whatever the map holds: both share the tree,
 //! and copy the parts that they change. The map does not know where commands come from, or which client waits for them.
 
-use core::ops::Bound;
-
 use super::command::{Outcome, Rejection, UpdateRef};
 use super::etcd_revisions::EtcdRevisions;
 use super::history::{Change, History, HistoryLimits};
 use super::leases::Leases;
 use super::requests::LeaseId;
 
+mod earlier;
 mod engine;
 mod entry;
 mod importing;
 mod leasing;
 mod range;
+#[cfg(test)]
+mod range_tests;
 mod requests;
 #[cfg(test)]
 mod requests_tests;
@@ -225,28 +226,6 @@ impl KeyValueMap {
 
     pub fn get(&self, key: &[u8]) -> Option<&Entry> {
         self.entries.get(key)
-    }
-
-    pub fn scan(&self, scan: Scan<'_>) -> Page {
-        let start = match scan.after {
-            Some(after) if after >= scan.prefix => Bound::Excluded(after),
-            _ => Bound::Included(scan.prefix),
-        };
-        let mut page = Page { entries: Vec::new(), more: false };
-        let mut bytes = 0_usize;
-        for entry in self.entries.range((start, Bound::Unbounded)) {
-            if !entry.key().starts_with(scan.prefix) {
-                break;
-            }
-            bytes += entry.key().len() + if scan.keys_only { 0 } else { entry.value().len() };
-            let is_first = page.entries.is_empty();
-            if page.entries.len() >= scan.items_max || (bytes > scan.bytes_max && !is_first) {
-                page.more = true;
-                break;
-            }
-            page.entries.push(entry.clone());
-        }
-        page
     }
 
     pub fn len(&self) -> usize {

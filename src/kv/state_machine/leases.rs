@@ -137,6 +137,11 @@ impl Leases {
         self.by_id.by_name.iter().map(|(id, lease)| (*id, *lease))
     }
 
+    /// As `with_their_ids`, from this id on.
+    pub fn starting_at(&self, first: LeaseId) -> impl Iterator<Item = (LeaseId, GrantedLease)> {
+        self.by_id.by_name.range(first..).map(|(id, lease)| (*id, *lease))
+    }
+
     /// The keys of a lease, in their order.
     pub fn keys_of(&self, id: LeaseId) -> impl Iterator<Item = Vec<u8>> {
         let first = Bound::Included((id, Key::new(b"")));

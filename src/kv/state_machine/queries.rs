@@ -1,4 +1,4 @@
-//! Queries: ranges of keys in any order and at earlier revisions, and leases. `kv` reads single keys and pages of them.
+//! Queries: ranges of keys in any order and at earlier revisions, and leases.
 //!
 //! A query is not a log entry. Any thread with a copy of the state can answer it, in parts of limited size.
 
@@ -97,7 +97,7 @@ impl StateMachine {
             }
             StoreQuery::Leases { from, limit, wants_keys } => {
                 let limit = usize::try_from((*limit).clamp(1, LEASES_MAX)).expect("a clamped limit fits");
-                let later = self.map().leases().with_their_ids().skip_while(|(id, _)| id < from);
+                let later = self.map().leases().starting_at(*from);
                 let is_limited = prefixes.is_some() || user.is_some();
                 let mut found = later.filter(|(id, _)| !is_limited || self.shows_lease(prefixes, user, *id, *from));
                 let (mut leases, mut keys_bytes) = (Vec::new(), 0);

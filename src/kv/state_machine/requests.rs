@@ -493,6 +493,21 @@ impl RangeQuery {
     pub fn lock_holder(name: &[u8]) -> RangeQuery {
         RangeQuery { limit: 1, order: Order::Created, ..RangeQuery::new(KeyRange::of_lock(name)) }
     }
+
+    /// Leaves out the keys of a range up to this one, in the direction of the query.
+    pub fn continue_after(&mut self, last: &[u8]) {
+        let KeyRange { key, range_end } = &mut self.keys;
+        if !self.descending {
+            *key = [last, &[0]].concat().max(core::mem::take(key));
+        } else if last <= &key[..] {
+            self.keys = KeyRange::new([last, &[1]].concat(), [last, &[1]].concat());
+        } else if last == [0] {
+            // As the end of a range, a zero byte would mean no end. Only the empty key is before it.
+            range_end.clear();
+        } else if *range_end == [0] || last < &range_end[..] {
+            *range_end = last.to_vec();
+        }
+    }
 }
 
 impl KeyRange {
@@ -517,6 +532,12 @@ impl KeyRange {
             None => range_end.push(0),
         }
         KeyRange::new(prefix, range_end)
+    }
+
+    /// All keys with this prefix, for a query. With an empty prefix they include the empty key, unlike in a request.
+    pub fn listing(prefix: impl Into<Vec<u8>>) -> KeyRange {
+        let prefix = prefix.into();
+        if prefix.is_empty() { KeyRange::new(prefix, [0]) } else { KeyRange::prefix(prefix) }
     }
 
     /// The keys of all clients that hold the lock `name` or wait for it, or run in the election of that name: see

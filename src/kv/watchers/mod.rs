@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use raftctl_raft::{Rule, Rules};
 
-use crate::state_machine::{Change, ChangeRevisions, EtcdRevisions, HistoryLimits, KeyRange, KeyValueMap};
+use crate::state_machine::{Change, ChangeRevisions, EtcdRevisions, KeyRange, KeyValueMap};
 
 mod keys;
 mod page;
@@ -51,8 +51,8 @@ pub struct WatchLimits {
     pub events_max: usize,
     /// Maximum size of the keys and values in one message, in bytes; those of its last revision may exceed this.
     pub event_bytes_max: usize,
-    /// Maximum number of watches that each search the whole history themselves; if more are behind, it is sorted by
-    /// keys for them.
+    /// Maximum number of watches that each search the whole record of deletions themselves; if more are behind, it is
+    /// sorted by keys for them.
     pub scans_max: usize,
 }
 
@@ -230,8 +230,6 @@ pub struct Watchers {
     next_stream: u64,
     /// A copy of the state in which many watches that are behind look for their changes.
     past: Option<Past>,
-    /// Length of the longest history for whose sorted copy there is memory.
-    sorted_changes_max: usize,
 }
 
 /// One watch of a stream.
@@ -291,16 +289,13 @@ impl Watchers {
             keys: WatchedKeys::default(),
             next_stream: 0,
             past: None,
-            sorted_changes_max: usize::MAX,
         }
     }
 
     /// Lowers the kept changes and the size of messages to what a node with this much memory for its clients can afford.
     pub fn set_memory(&mut self, bytes: usize) {
         const EVENT_BYTES_MIN: usize = 64 << 10;
-        const SORTED_CHANGE_BYTES: usize = 64;
         let usual = WatchLimits::default();
-        self.sorted_changes_max = (bytes / 4 / SORTED_CHANGE_BYTES).max(HistoryLimits::default().changes_max);
         self.limits.recent_bytes_max = usual.recent_bytes_max.min(bytes as u64 / 4);
         self.limits.event_bytes_max = (bytes / 512).clamp(EVENT_BYTES_MIN, usual.event_bytes_max);
     }
@@ -563,10 +558,10 @@ impl Watchers {
                 return Next::Message(message);
             }
             let Some((watch_id, watch)) = stream.first_due() else { break };
-            let (is_late, next, first) = (watch.is_late, watch.next, watch.first_needed());
+            let (is_late, next) = (watch.is_late, watch.next);
             if is_late || next <= recent_after && !self.rules.breaks(Rule::WatchReliable) {
                 let since = if is_late { recent_after.max(self.forgotten_to) } else { recent_after };
-                let is_usable = |past: &mut Past| past.applied() >= since && past.first() <= first;
+                let is_usable = |past: &mut Past| past.applied() >= since;
                 let Some(mut past) = self.past.take_if(is_usable) else { return Next::Behind };
                 let has_fitted = self.look_back(id, &mut past, fits);
                 self.past = (past.is_wanted() && !self.is_empty()).then_some(past);
@@ -601,12 +596,8 @@ impl Watchers {
     /// As `catch_up`. If the page does not fit, the watch stays behind.
     pub fn catch_up_if(&mut self, id: StreamId, map: &KeyValueMap, fits: Fits<'_>) {
         let is_behind = |watch: &&Watch| watch.is_due && (watch.is_late || watch.next <= self.recent_after);
-        let (mut behind, mut first) = (0, u64::MAX);
-        for watch in self.streams.values().flat_map(|stream| stream.watches.values()).filter(is_behind) {
-            (behind, first) = (behind + 1, first.min(watch.first_needed()));
-        }
-        let is_sorted = behind > self.limits.scans_max && map.history().len() <= self.sorted_changes_max;
-        let mut past = Past::new(map, behind, is_sorted.then_some(first));
+        let behind = self.streams.values().flat_map(|stream| stream.watches.values()).filter(is_behind).count();
+        let mut past = Past::new(map, behind, behind > self.limits.scans_max);
         self.look_back(id, &mut past, fits);
         // A copy of the state makes writes more expensive, so it is kept for many watches only.
         let is_wanted = behind > self.limits.scans_max && past.is_wanted() && !self.is_empty();
@@ -753,11 +744,6 @@ impl Stream {
 }
 
 impl Watch {
-    /// For a watch that is behind: where in the history it must begin to look. A late watch looks through all of it.
-    fn first_needed(&self) -> u64 {
-        if self.is_late { 0 } else { self.next }
-    }
-
     fn wants(&self, change: &Change, revisions: &ChangeRevisions) -> bool {
         let is_filtered =
             if change.current.is_some() { self.options.without_puts } else { self.options.without_deletions };

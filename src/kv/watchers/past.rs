@@ -7,46 +7,26 @@ use crate::state_machine::{Change, Deletion, EtcdRevisions, KeyRange, KeyValueMa
 #[derive(Debug)]
 pub struct Past {
     map: KeyValueMap,
-    by_key: Option<ByKey>,
+    /// The record of deletions in key order. Without it, thousands of watches would each look through all of it.
+    sorted_deletions: Option<Vec<Deletion>>,
     /// Number of watches that have not looked yet.
     waiting: usize,
 }
 
-/// The history from one revision on, sorted by keys. Without it, thousands of watches that begin in the past would each
-/// look through all of it.
-#[derive(Debug)]
-struct ByKey {
-    first: u64,
-    /// Each change with its place in the history; those of one key in this order.
-    changes: Vec<(usize, Change)>,
-    deletions: Vec<Deletion>,
-}
-
 impl Past {
-    /// A copy of the state for `waiting` watches. If there are many, `sorted_from` is the first revision that one of
-    /// them needs.
-    pub fn new(map: &KeyValueMap, waiting: usize, sorted_from: Option<u64>) -> Past {
-        let by_key = sorted_from.map(|first| {
-            // Watches that may have missed forgotten changes look through all changes that are still kept.
-            let first = if first > map.history().dropped_to() { first } else { 0 };
-            let after = map.history().after(first.saturating_sub(1));
-            let mut changes: Vec<(usize, Change)> = after.cloned().enumerate().collect();
-            changes.sort_by(|(_, one), (_, other)| one.key().cmp(other.key()));
+    /// A copy of the state for `waiting` watches.
+    pub fn new(map: &KeyValueMap, waiting: usize, is_for_many: bool) -> Past {
+        let sorted_deletions = is_for_many.then(|| {
             let mut deletions: Vec<Deletion> =
                 map.history().deletions().into_iter().flat_map(|deletions| deletions.iter()).cloned().collect();
             deletions.sort_by(|one, other| one.key().cmp(other.key()));
-            ByKey { first, changes, deletions }
+            deletions
         });
-        Past { map: map.clone(), by_key, waiting }
+        Past { map: map.clone(), sorted_deletions, waiting }
     }
 
     pub(super) fn applied(&self) -> u64 {
         self.map.applied()
-    }
-
-    /// The first revision for which this state can be used.
-    pub(super) fn first(&self) -> u64 {
-        self.by_key.as_ref().map_or(0, |sorted| sorted.first)
     }
 
     /// Index of the last applied entry, and the revision that clients see for this state.
@@ -90,8 +70,8 @@ impl Past {
             return true;
         };
         let is_lacking = |revision: u64| (since..=missing_to).contains(&revision);
-        let is_deleted = match &self.by_key {
-            Some(sorted) => among(&sorted.deletions, keys, Deletion::key).iter().any(|one| one.revision >= since),
+        let is_deleted = match &self.sorted_deletions {
+            Some(sorted) => among(sorted, keys).iter().any(|one| one.revision >= since),
             None => deletions.iter().any(|one| one.revision >= since && keys.contains(one.key())),
         };
         let was_there = |change: &Change| change.previous.as_ref().is_some_and(|before| is_lacking(before.revision()));
@@ -102,21 +82,13 @@ impl Past {
 
     /// Changes of these keys from this revision on, in their order.
     pub(super) fn changes(&self, keys: &KeyRange, from: u64) -> impl Iterator<Item = &Change> {
-        let sorted = self.by_key.as_ref().map(|sorted| {
-            let own = among(&sorted.changes, keys, |(_, change)| change.key()).iter();
-            let mut own: Vec<&(usize, Change)> = own.filter(|(_, change)| change.revision >= from).collect();
-            own.sort_unstable_by_key(|(place, _)| *place);
-            own.into_iter().map(|(_, change)| change)
-        });
-        let all = self.by_key.is_none().then(|| self.map.history().after(from.saturating_sub(1)));
-        let all = all.into_iter().flatten().filter(|change| keys.contains(change.key()));
-        sorted.into_iter().flatten().chain(all)
+        self.map.history().after_within(from.saturating_sub(1), keys)
     }
 }
 
-/// The items of `sorted` whose keys are in the range.
-fn among<'a, T>(sorted: &'a [T], keys: &KeyRange, key: impl Fn(&T) -> &[u8]) -> &'a [T] {
-    let first = sorted.partition_point(|one| key(one).is_empty() || key(one) < &keys.key[..]);
+/// The deletions of `sorted` whose keys are in the range.
+fn among<'a>(sorted: &'a [Deletion], keys: &KeyRange) -> &'a [Deletion] {
+    let first = sorted.partition_point(|one| one.key().is_empty() || one.key() < &keys.key[..]);
     let behind = &sorted[first..];
-    &behind[..behind.partition_point(|one| keys.contains(key(one)))]
+    &behind[..behind.partition_point(|one| keys.contains(one.key()))]
 }

@@ -364,7 +364,7 @@ impl Watches {
     /// Ends the watches whose keys may have changed after `reported_to` in a revision that the history has dropped.
     fn refuse_compacted(&mut self, reported_to: u64, machine: &StateMachine, answers: &mut Answers) {
         let dropped_to = machine.map().history().dropped_to();
-        let past = Past::new(machine.map(), 0, Some(0));
+        let past = Past::new(machine.map(), 0, true);
         // Many clients may watch the same long range of keys, which takes time to look through.
         let mut known: BTreeMap<(&[u8], bool, u64), bool> = BTreeMap::new();
         let mut behind = Vec::new();

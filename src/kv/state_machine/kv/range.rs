@@ -1,14 +1,16 @@
-//! Reading ranges of keys, now and as they were: an earlier state is the present one with the later changes undone.
+//! Reads ranges of keys, for every client. In key order, a page costs as much as its own entries.
 
 use core::cmp::Ordering;
-use core::ops::RangeBounds;
-use std::collections::BTreeMap;
+
+use itertools::Either;
 
 use super::super::requests::{Compare, CompareTo, KeyRange, Order, RangeQuery};
 use super::super::responses::{RESPONSE_ENTRY_BYTES, RangeResponse, StoreError};
-use super::{Entry, KeyValueMap};
+use super::earlier::StateAt;
+use super::{Entry, KeyValueMap, Page, Scan};
 
 /// References to the entries that a query finds; nothing is copied yet.
+#[derive(Default)]
 pub(super) struct Found<'a> {
     pub(super) entries: Vec<&'a Entry>,
     more: bool,
@@ -31,22 +33,37 @@ impl KeyValueMap {
     /// # Errors
     /// As `range`.
     pub fn range_part(&self, query: &RangeQuery, skip: u64, bytes_max: u64) -> Result<RangeResponse, StoreError> {
-        let limit = if query.limit == 0 { 0 } else { query.limit.saturating_add(skip) };
-        // The newest state can be read even if the history is compacted up to it.
-        let revision = if query.revision == self.applied { 0 } else { query.revision };
-        let mut found = self.find(&RangeQuery { limit, revision, ..query.clone() })?;
-        let skipped = usize::try_from(skip).unwrap_or(usize::MAX).min(found.entries.len());
-        found.entries.drain(..skipped);
         let mut bytes = 0;
-        let has_room = |entry: &&Entry| {
-            let value_bytes = if query.keys_only { 0 } else { entry.value().len() };
-            bytes += RESPONSE_ENTRY_BYTES + (entry.key().len() + value_bytes) as u64;
-            bytes <= bytes_max
+        let has_room = |entry: &Entry| {
+            let is_first = bytes == 0;
+            bytes += RESPONSE_ENTRY_BYTES + shown_bytes(entry, query.keys_only) as u64;
+            bytes <= bytes_max || is_first
         };
-        let fitting = found.entries.iter().copied().take_while(has_room).count().max(1);
-        found.more |= fitting < found.entries.len();
-        found.entries.truncate(fitting);
-        Ok(found.into_response())
+        // The newest state can be read even if the history is compacted up to it.
+        let revision = if query.revision == self.applied { 0 } else { self.readable(query.revision)? };
+        Ok(self.find_part(query, (revision, skip), |_| true, has_room).into_response())
+    }
+
+    /// A page of the newest keys with a prefix.
+    pub fn scan(&self, scan: Scan<'_>) -> Page {
+        let mut query = RangeQuery::new(KeyRange::listing(scan.prefix));
+        if let Some(after) = scan.after {
+            query.continue_after(after);
+        }
+        let (mut items, mut bytes) = (0, 0);
+        let has_room = |entry: &Entry| {
+            items += 1;
+            bytes += shown_bytes(entry, scan.keys_only);
+            items <= scan.items_max && (bytes <= scan.bytes_max || items == 1)
+        };
+        let RangeResponse { entries, more, .. } = self.find_part(&query, (0, 0), |_| true, has_room).into_response();
+        Page { entries, more }
+    }
+
+    /// Calls `visit` with the size of each key that a query passes over, as long as it returns true.
+    pub(crate) fn visit(&self, query: &RangeQuery, skip: u64, mut visit: impl FnMut(usize) -> bool) {
+        let visit = |entry: Option<&Entry>| visit(entry.map_or(0, |entry| shown_bytes(entry, query.keys_only)));
+        self.find_part(query, (self.readable(query.revision).unwrap_or(0), skip), visit, |_| true);
     }
 
     /// Whether the comparison holds for all keys in its range. An empty range counts as one key that does not exist.
@@ -63,60 +80,90 @@ impl KeyValueMap {
     }
 
     pub(super) fn find(&self, query: &RangeQuery) -> Result<Found<'_>, StoreError> {
-        let mut entries: Vec<&Entry> = match query.revision {
-            0 => self.entries_in(&query.keys).collect(),
-            revision => self.entries_at(revision, &query.keys)?,
-        };
-        let count = entries.len() as u64;
+        Ok(self.find_part(query, (self.readable(query.revision)?, 0), |_| true, |_| true))
+    }
+
+    /// The same revision, if the history reaches it.
+    pub(crate) fn readable(&self, revision: u64) -> Result<u64, StoreError> {
+        let forgotten_to = self.history.forgotten_to();
+        if revision > self.applied {
+            Err(StoreError::FutureRevision { newest: self.applied })
+        } else if (1..=forgotten_to).contains(&revision) && !self.history.has_imported(revision) {
+            Err(StoreError::Compacted { oldest: forgotten_to + 1 })
+        } else {
+            Ok(revision)
+        }
+    }
+
+    /// The entries after the first `skip` ones at a readable revision, as long as `has_room`. The search ends early if
+    /// `goes_on` says so for a key that it passes over.
+    fn find_part(
+        &self,
+        query: &RangeQuery,
+        (revision, skip): (u64, u64),
+        mut goes_on: impl FnMut(Option<&Entry>) -> bool,
+        mut has_room: impl FnMut(&Entry) -> bool,
+    ) -> Found<'_> {
+        let Some(mut bounds) = query.keys.bounds() else { return Found::default() };
+        let state = StateAt::new(self, revision, bounds);
+        let mut found = Found { count: state.count(bounds) as u64, keys_only: query.keys_only, ..Found::default() };
         if query.count_only {
-            entries.clear();
+            return found;
+        }
+        let mut skip = usize::try_from(skip).unwrap_or(usize::MAX);
+        let limit = usize::try_from(query.limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
+        let is_by_key = query.order == Order::Key;
+        if skip > 0 && is_by_key && (query.modified, query.created) == ((0, 0), (0, 0)) {
+            (bounds, skip) = state.skip(bounds, query.descending, skip);
         }
         let within = |(first, last): (u64, u64), number: u64| number >= first && (last == 0 || number <= last);
-        entries.retain(|entry| within(query.modified, entry.revision()) && within(query.created, entry.created()));
-        let by = |one: &Entry, other: &Entry| match query.order {
+        let matching = state
+            .keys(bounds, query.descending && is_by_key)
+            .take_while(|entry| goes_on(*entry))
+            .flatten()
+            .filter(|entry| within(query.modified, entry.revision()) && within(query.created, entry.created()));
+        let ordered = match is_by_key {
+            true => Either::Left(matching.skip(skip)),
+            // One more entry tells whether the answer has all.
+            false => Either::Right(sorted(matching.collect(), query, skip, limit.saturating_add(1)).into_iter()),
+        };
+        for entry in ordered {
+            found.more = found.entries.len() == limit || !has_room(entry);
+            if found.more {
+                break;
+            }
+            found.entries.push(entry);
+        }
+        found
+    }
+}
+
+fn shown_bytes(entry: &Entry, keys_only: bool) -> usize {
+    entry.key().len() + if keys_only { 0 } else { entry.value().len() }
+}
+
+/// `count` entries in the order of the query, after the first `skip` ones. Only these are sorted.
+fn sorted<'a>(mut entries: Vec<&'a Entry>, query: &RangeQuery, skip: usize, count: usize) -> Vec<&'a Entry> {
+    let order = |one: &&Entry, other: &&Entry| {
+        let by_field = match query.order {
             Order::Key => one.key().cmp(other.key()),
             Order::Version => one.version().cmp(&other.version()),
             Order::Created => one.created().cmp(&other.created()),
             Order::Modified => one.revision().cmp(&other.revision()),
             Order::Value => one.value().cmp(other.value()),
         };
-        // The entries are in key order, and the sort is stable, so equal ones stay in that order.
-        match (query.order, query.descending) {
-            (Order::Key, false) => {}
-            (_, false) => entries.sort_by(|one, other| by(one, other)),
-            (_, true) => entries.sort_by(|one, other| by(other, one)),
-        }
-        let limit = usize::try_from(query.limit).unwrap_or(usize::MAX);
-        let more = limit > 0 && entries.len() > limit;
-        if more {
-            entries.truncate(limit);
-        }
-        Ok(Found { entries, more, count, keys_only: query.keys_only })
+        if query.descending { by_field.reverse() } else { by_field }.then_with(|| one.key().cmp(other.key()))
+    };
+    if (1..entries.len()).contains(&skip) {
+        entries.select_nth_unstable_by(skip, order);
     }
-
-    /// The entries of a range as of an earlier revision, in key order.
-    fn entries_at(&self, revision: u64, keys: &KeyRange) -> Result<Vec<&Entry>, StoreError> {
-        if revision > self.applied {
-            return Err(StoreError::FutureRevision { newest: self.applied });
-        }
-        let forgotten_to = self.history.forgotten_to();
-        if revision <= forgotten_to && !self.history.has_imported(revision) {
-            return Err(StoreError::Compacted { oldest: forgotten_to + 1 });
-        }
-        // The first change of a key after `revision` holds the entry as it was at `revision`.
-        let mut before: BTreeMap<&[u8], Option<&Entry>> = BTreeMap::new();
-        let is_in = |key: &[u8]| keys.bounds().is_some_and(|bounds| RangeBounds::<[u8]>::contains(&bounds, key));
-        for change in self.history.after(revision).filter(|change| is_in(change.key())) {
-            before.entry(change.key()).or_insert(change.previous.as_ref());
-        }
-        let unchanged = self.entries_in(keys).filter(|entry| !before.contains_key(entry.key()));
-        let mut entries: Vec<&Entry> = unchanged.collect();
-        if !before.is_empty() {
-            entries.extend(before.into_values().flatten());
-            entries.sort_by(|one, other| one.key().cmp(other.key()));
-        }
-        Ok(entries)
+    entries.drain(..skip.min(entries.len()));
+    if count < entries.len() {
+        entries.select_nth_unstable_by(count, order);
+        entries.truncate(count);
     }
+    entries.sort_unstable_by(order);
+    entries
 }
 
 impl Found<'_> {

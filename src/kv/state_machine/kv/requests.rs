@@ -24,24 +24,23 @@ impl KeyValueMap {
         self.carry_out(revision, now_ms, request, false)
     }
 
-    /// Whether a request may delete, read or compare more keys than `keys_max` by their range or their lease. It takes
-    /// the time to count that many.
+    /// Whether a request may delete, read or compare more keys than `keys_max` by their range or their lease.
     #[doc(hidden)]
     pub fn concerns_more_keys_than(&self, request: &StoreRequest, keys_max: usize) -> bool {
         let enough = keys_max.saturating_add(1);
         match request {
             _ if self.len() <= keys_max => false,
-            StoreRequest::Txn(txn) => self.keys_in_ranges(txn, enough) == enough,
+            StoreRequest::Txn(txn) => self.keys_in_ranges(txn) >= enough,
             StoreRequest::RevokeLease { id } => self.leases.keys_of(*id).take(enough).count() == enough,
             _ => false,
         }
     }
 
-    /// Counts the keys in the ranges of both branches, but no more than `enough`.
-    fn keys_in_ranges(&self, txn: &Txn, enough: usize) -> usize {
+    /// Counts the keys in the ranges of both branches.
+    fn keys_in_ranges(&self, txn: &Txn) -> usize {
         let add = |count: usize, keys: &KeyRange| match keys.is_one() {
             true => count,
-            false => count + self.entries_in(keys).take(enough - count).count(),
+            false => count + keys.bounds().map_or(0, |bounds| self.entries.ranks(bounds).len()),
         };
         let compared = txn.compares.iter().fold(0, |count, compare| add(count, &compare.keys));
         txn.then.iter().chain(&txn.otherwise).fold(compared, |count, step| match step {
@@ -49,7 +48,7 @@ impl KeyValueMap {
             TxnStep::Range(RangeQuery { keys, .. }) | TxnStep::DeleteRange(DeleteRange { keys, .. }) => {
                 add(count, keys)
             }
-            TxnStep::Txn(inner) => count + self.keys_in_ranges(inner, enough - count),
+            TxnStep::Txn(inner) => count + self.keys_in_ranges(inner),
         })
     }
 

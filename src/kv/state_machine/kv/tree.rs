@@ -2,9 +2,9 @@
 //!
 //! A clone shares all nodes, and a change copies the shared nodes on its path. A leaf allocates little more than it
 //! uses, so the memory for a key hardly depends on the order of insertions. The shape of the tree is no part of the
-//! replicated state.
+//! replicated state. A branch knows how many entries each child has, so a range is counted without a visit to it.
 
-use core::ops::{Bound, RangeBounds};
+use core::ops::{Bound, Range, RangeBounds};
 
 use triomphe::Arc;
 
@@ -41,7 +41,14 @@ enum Node {
 struct Branch {
     /// Separator `n` is greater than all keys of child `n`, and at most the first key of child `n + 1`.
     separators: Sorted<Separator>,
-    children: Vec<Arc<Node>>,
+    children: Vec<Child>,
+}
+
+#[derive(Clone, Debug)]
+struct Child {
+    node: Arc<Node>,
+    /// Number of entries below the node.
+    count: usize,
 }
 
 /// A copy of the start of a key, never empty. Sharing the entry would keep its value in memory after a deletion.
@@ -110,6 +117,42 @@ impl Tree {
         parts.flat_map(|(entries, _)| entries)
     }
 
+    /// As `range`, from the last entry to the first.
+    pub(super) fn range_backwards(
+        &self,
+        bounds: (Bound<&[u8]>, Bound<&[u8]>),
+    ) -> impl Iterator<Item = &Entry> + use<'_> {
+        let mut left = self.ranks(bounds);
+        let parts = core::iter::from_fn(move || {
+            let (leaf, at) = self.leaf_of_rank(left.clone().next_back()?);
+            let part = &leaf[(at + 1).saturating_sub(left.len())..=at];
+            left.end -= part.len();
+            Some(part)
+        });
+        parts.flat_map(|entries| entries.iter().rev())
+    }
+
+    /// The ranks of the entries within the bounds. The rank of an entry is the number of entries before it.
+    pub(super) fn ranks(&self, (start, end): (Bound<&[u8]>, Bound<&[u8]>)) -> Range<usize> {
+        let start = match start {
+            Bound::Included(key) => self.rank(key, count_below),
+            Bound::Excluded(key) => self.rank(key, count_up_to),
+            Bound::Unbounded => 0,
+        };
+        let end = match end {
+            Bound::Included(key) => self.rank(key, count_up_to),
+            Bound::Excluded(key) => self.rank(key, count_below),
+            Bound::Unbounded => self.len,
+        };
+        start..end.max(start)
+    }
+
+    /// The entry with this rank, which must be less than `len`.
+    pub(super) fn nth(&self, rank: usize) -> &Entry {
+        let (leaf, at) = self.leaf_of_rank(rank);
+        &leaf[at]
+    }
+
     /// Adds an entry, and returns the one that it replaces.
     pub(super) fn insert(&mut self, entry: &Entry) -> Option<Entry> {
         self.insert_with(entry.key(), |_| entry.clone())
@@ -122,7 +165,7 @@ impl Tree {
             Insertion::Replaced(previous) => return Some(previous),
             Insertion::Added => {}
             Insertion::Overflowed(split) => {
-                let mut root = Branch { separators: Sorted::new(), children: vec![self.root.clone()] };
+                let mut root = Branch { separators: Sorted::new(), children: vec![Child::of(self.root.clone())] };
                 root.adopt(0, split);
                 self.root = Arc::new(Node::Branch(root));
             }
@@ -137,7 +180,7 @@ impl Tree {
         if let Node::Branch(root) = &*self.root
             && let [only] = &root.children[..]
         {
-            self.root = only.clone();
+            self.root = only.node.clone();
         }
         Some(entry)
     }
@@ -153,7 +196,40 @@ impl Tree {
                 Node::Branch(branch) => {
                     let at = count_up_to(&branch.separators, key);
                     next = branch.separators.items().get(at).or(next);
-                    node = &branch.children[at];
+                    node = &branch.children[at].node;
+                }
+            }
+        }
+    }
+
+    /// The number of entries before the leaf of a key, and of those that `in_leaf` counts there.
+    fn rank(&self, key: &[u8], in_leaf: fn(&Sorted<Entry>, &[u8]) -> usize) -> usize {
+        let (mut node, mut before) = (&*self.root, 0);
+        loop {
+            match node {
+                Node::Leaf(leaf) => return before + in_leaf(leaf, key),
+                Node::Branch(branch) => {
+                    let at = count_up_to(&branch.separators, key);
+                    before += branch.children[..at].iter().map(|child| child.count).sum::<usize>();
+                    node = &branch.children[at].node;
+                }
+            }
+        }
+    }
+
+    /// The leaf of the entry with this rank, and its position there.
+    fn leaf_of_rank(&self, mut rank: usize) -> (&[Entry], usize) {
+        let mut node = &*self.root;
+        loop {
+            match node {
+                Node::Leaf(leaf) => return (leaf.items(), rank),
+                Node::Branch(branch) => {
+                    let mut at = 0;
+                    while rank >= branch.children[at].count {
+                        rank -= branch.children[at].count;
+                        at += 1;
+                    }
+                    node = &branch.children[at].node;
                 }
             }
         }
@@ -178,6 +254,16 @@ impl Tree {
     }
 }
 
+impl Child {
+    fn of(node: Arc<Node>) -> Child {
+        let count = match &*node {
+            Node::Leaf(leaf) => leaf.items().len(),
+            Node::Branch(branch) => branch.children.iter().map(|child| child.count).sum(),
+        };
+        Child { node, count }
+    }
+}
+
 impl Node {
     fn len(&self) -> usize {
         match self {
@@ -197,9 +283,11 @@ impl Node {
             },
             Node::Branch(branch) => {
                 let at = count_up_to(&branch.separators, key);
-                match Arc::make_mut(&mut branch.children[at]).insert_with(key, build) {
+                let child = &mut branch.children[at];
+                match Arc::make_mut(&mut child.node).insert_with(key, build) {
+                    replaced @ Insertion::Replaced(_) => return replaced,
+                    Insertion::Added => child.count += 1,
                     Insertion::Overflowed(split) => branch.adopt(at, split),
-                    finished => return finished,
                 }
                 at
             }
@@ -216,8 +304,10 @@ impl Node {
             Node::Leaf(leaf) => leaf.prefetch_and_search(key).ok().map(|at| leaf.remove(at)),
             Node::Branch(branch) => {
                 let at = count_up_to(&branch.separators, key);
-                let entry = Arc::make_mut(&mut branch.children[at]).remove(key)?;
-                if branch.children[at].len() < ITEMS_MIN {
+                let child = &mut branch.children[at];
+                let entry = Arc::make_mut(&mut child.node).remove(key)?;
+                child.count -= 1;
+                if child.node.len() < ITEMS_MIN {
                     branch.merge(at.saturating_sub(1));
                 }
                 Some(entry)
@@ -246,15 +336,17 @@ impl Branch {
     /// Adds the part that was split off the child `at`.
     fn adopt(&mut self, at: usize, split: Split) {
         self.separators.insert(at, split.separator);
-        self.children.insert(at + 1, split.right);
+        self.children[at] = Child::of(self.children[at].node.clone());
+        self.children.insert(at + 1, Child::of(split.right));
     }
 
     /// Merges the child `at` with the next one, and halves the result if it is too large.
     fn merge(&mut self, at: usize) {
         let separator = self.separators.remove(at);
-        let right = Arc::unwrap_or_clone(self.children.remove(at + 1));
-        let merged = Arc::make_mut(&mut self.children[at]);
-        match (&mut *merged, right) {
+        let right = self.children.remove(at + 1);
+        self.children[at].count += right.count;
+        let merged = Arc::make_mut(&mut self.children[at].node);
+        match (&mut *merged, Arc::unwrap_or_clone(right.node)) {
             (Node::Leaf(left), Node::Leaf(right)) => left.append(right),
             (Node::Branch(left), Node::Branch(right)) => {
                 left.separators.insert(left.separators.items().len(), separator);

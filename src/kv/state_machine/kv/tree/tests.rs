@@ -36,8 +36,8 @@ fn checked_height(node: &Node) -> usize {
     assert!(node.len() <= ITEMS_MAX);
     let Node::Branch(branch) = node else { return 1 };
     assert_eq!(branch.children.len(), node.len() + 1);
-    assert!(branch.children.iter().all(|child| child.len() >= ITEMS_MIN));
-    let heights: Vec<usize> = branch.children.iter().map(|child| checked_height(child)).collect();
+    assert!(branch.children.iter().all(|child| child.node.len() >= ITEMS_MIN));
+    let heights: Vec<usize> = branch.children.iter().map(|child| checked_height(&child.node)).collect();
     assert!(heights.iter().all(|height| *height == heights[0]));
     heights[0] + 1
 }
@@ -45,12 +45,15 @@ fn checked_height(node: &Node) -> usize {
 fn compare(tree: &Tree, model: &Model, mut any_key: impl FnMut() -> Vec<u8>) {
     assert_eq!(tree.len(), model.len());
     assert!(tree.iter().eq(model.values()));
+    assert_eq!(tree.verify(&mut |_| Ok(())), Ok(()));
     let first = any_key();
     let last = any_key();
     for start in [Bound::Included(&first[..]), Bound::Excluded(&first[..]), Bound::Unbounded] {
         for end in [Bound::Included(&last[..]), Bound::Excluded(&last[..]), Bound::Unbounded] {
             let expected = model.values().filter(|entry| RangeBounds::<[u8]>::contains(&(start, end), entry.key()));
-            assert!(tree.range((start, end)).eq(expected), "{start:?} to {end:?}");
+            assert!(tree.range((start, end)).eq(expected.clone()), "{start:?} to {end:?}");
+            assert!(tree.range_backwards((start, end)).eq(expected.clone().rev()), "{start:?} to {end:?}");
+            assert!(tree.ranks((start, end)).map(|rank| tree.nth(rank)).eq(expected), "{start:?} to {end:?}");
         }
     }
 }
@@ -98,8 +101,8 @@ fn allocated_bytes(node: &Node) -> usize {
         Node::Leaf(leaf) => leaf.allocated_bytes(),
         Node::Branch(Branch { separators, children }) => {
             let keys: usize = separators.items().iter().map(|separator| separator.len()).sum();
-            let below: usize = children.iter().map(|child| allocated_bytes(child)).sum();
-            separators.allocated_bytes() + keys + children.capacity() * size_of::<Arc<Node>>() + below
+            let below: usize = children.iter().map(|child| allocated_bytes(&child.node)).sum();
+            separators.allocated_bytes() + keys + children.capacity() * size_of::<Child>() + below
         }
     };
     size_of::<Node>() + content

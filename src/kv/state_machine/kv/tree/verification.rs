@@ -18,7 +18,7 @@ impl Tree {
         while let Some(node) = open.pop() {
             match node {
                 Node::Leaf(leaf) => leaves.push(leaf.items()),
-                Node::Branch(branch) => open.extend(branch.children.iter().rev().map(|child| &**child)),
+                Node::Branch(branch) => open.extend(branch.children.iter().rev().map(|child| &*child.node)),
             }
         }
         leaves
@@ -44,7 +44,10 @@ impl Node {
                 for (at, child) in branch.children.iter().enumerate() {
                     let start = if at == 0 { start } else { &separators[at - 1] };
                     let end = separators.get(at).map(|separator| &**separator).or(end);
-                    count += child.verify(start, end, check)?;
+                    if child.node.verify(start, end, check)? != child.count {
+                        return Err(Damage::KeyIndex);
+                    }
+                    count += child.count;
                 }
                 Ok(count)
             }
