@@ -1,11 +1,11 @@
 //! The words for requests that the store has refused.
 
-use raftctl_client::NotDone;
+use raftctl_client::{ListingError, NotDone};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::state_machine::StoreError;
 
-use crate::errors::unexpected_answer;
+use crate::errors::{failure, unexpected_answer};
 
 /// The failure for a request that the store has refused.
 pub fn refused(what: &str, error: StoreError) -> Failure {
@@ -30,5 +30,16 @@ pub fn not_done(what: &str, why: NotDone) -> Failure {
     match why {
         NotDone::Store(error) => refused(what, error),
         _ => unexpected_answer(what),
+    }
+}
+
+/// The failure for a listing that has ended early.
+pub fn not_listed(what: &str, error: ListingError) -> Failure {
+    match error {
+        ListingError::Client(error) => failure(what, &error),
+        ListingError::Store(error) => refused(what, error),
+        ListingError::StateLost { .. } => Failure::new(Code::Compacted, format!("{what} is incomplete"))
+            .because(&error)
+            .fix(("run it again; ", raftctl("status"), " shows whether the nodes are healthy")),
     }
 }

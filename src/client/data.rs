@@ -61,7 +61,8 @@ enum Kind {
     Read,
     /// The value of a key at this revision.
     ValueAt(u64),
-    Range,
+    /// A range at this revision; zero for the newest.
+    Range(u64),
     LockHolder,
     Leases,
     /// One lease. The query may find a later one.
@@ -245,7 +246,8 @@ impl DataRequest {
 
     /// Keys of any range, in any order and at any revision, without the first `skip` of them.
     pub fn range(query: RangeQuery, skip: u64) -> DataRequest {
-        DataRequest::query(StoreQuery::Range { query, skip }, Kind::Range)
+        let kind = Kind::Range(query.revision);
+        DataRequest::query(StoreQuery::Range { query, skip }, kind)
     }
 
     /// The client that holds the lock `name`, or leads in the election of that name.
@@ -418,7 +420,8 @@ impl ReplyKind {
             (Kind::Read, _) => return Err(unexpected_response("a read")),
             (kind, reply) => {
                 let Found { at, result, node } = Found::of(reply)?;
-                let at = if let Kind::ValueAt(revision) = kind { Index(revision) } else { at };
+                let at =
+                    if let Kind::ValueAt(revision) | Kind::Range(revision @ 1..) = kind { Index(revision) } else { at };
                 let result = match result {
                     Ok(response) => Ok(found(kind, response).ok_or_else(|| unexpected_response("a query"))?),
                     Err(error) => Err(NotDone::Store(error)),
@@ -462,7 +465,7 @@ fn done_by_store(result: StoreResult) -> Result<Result<Done, NotDone>, ClientErr
 fn found(kind: Kind, response: QueryResponse) -> Option<Done> {
     Some(match (kind, response) {
         (Kind::ValueAt(_), QueryResponse::Range(range)) => Done::Value(range.entries.first().map(item_of)),
-        (Kind::Range, QueryResponse::Range(RangeResponse { entries, more, count, .. })) => {
+        (Kind::Range(_), QueryResponse::Range(RangeResponse { entries, more, count, .. })) => {
             Done::Items { items: entries.iter().map(item_of).collect(), more, count: Some(count) }
         }
         (Kind::LockHolder, QueryResponse::Range(range)) => Done::LockHolder(LockHolder::in_range(&range)),

@@ -74,7 +74,7 @@ pub fn query_call(token: u64, question: &Question, deadline: Instant) -> Call {
     Call { token, ask, aim: aim_of(question), deadline }
 }
 
-fn aim_of(question: &Question) -> Aim {
+pub(crate) fn aim_of(question: &Question) -> Aim {
     match (&question.query, question.consistency) {
         // Only the leader knows how much time a lease has left.
         (StoreQuery::Leases { .. }, _) | (_, Consistency::Lease) => Aim::Leader,

@@ -444,7 +444,7 @@ impl EventLoop {
                 self.story.forget(client);
                 self.pacing.forget(client);
                 self.scheduling.queues.forget(now, client);
-                self.services.queries.long_reads.forget(client);
+                self.services.queries.forget(client);
                 self.native_clients.remove(client);
                 self.membership.access.remove_client(client);
                 self.replica.step(now, wall, Input::ClientGone(client));

@@ -31,6 +31,7 @@ mod http;
 mod journal_thread;
 mod known_clients;
 mod last_failure;
+mod listings;
 mod log_files;
 mod long_reads;
 mod lost_directory;

@@ -5,12 +5,13 @@
 
 use core::ops::ControlFlow;
 use core::time::Duration;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use raftctl_kv::api::{Answer, ClientId, Consistency, Refused, Response};
 use raftctl_kv::codec::client::{Question, WireAnswer, WireResponse, decode_query, encode_found};
-use raftctl_kv::read_cost::ReadCost;
+use raftctl_kv::read_cost::{ReadCost, SHORT_BYTES_MAX};
 use raftctl_kv::state_machine::queries::PART_BYTES_MAX;
 use raftctl_kv::state_machine::{Need, Prefixes, QueryResponse, StateMachine, StoreQuery};
 use raftctl_raft::Index;
@@ -22,6 +23,7 @@ use tokio::sync::mpsc::{self, OwnedPermit};
 use tokio::time::timeout;
 
 use crate::event_loop::EventLoop;
+use crate::listings::ListedState;
 use crate::long_reads::{self, LongReads, LowPriorityThreads, Share};
 use crate::principal::{Principal, beyond_user, hides_keys};
 use crate::program::{Program, ProgramReader};
@@ -55,7 +57,8 @@ pub struct Queries {
     /// Each query reserves the place for its answer when it begins.
     answers: mpsc::Sender<(ClientId, WireResponse)>,
     program_reads: Arc<Semaphore>,
-    pub long_reads: LongReads,
+    long_reads: LongReads,
+    listings: BTreeMap<ClientId, ListedState>,
 }
 
 /// A query with the copy of the state that answers it.
@@ -66,13 +69,42 @@ struct Search {
     user: Option<String>,
     query: StoreQuery,
     now_ms: Option<u64>,
+    /// For a page of a listing.
+    page: Option<Page>,
+}
+
+struct Page {
+    /// The state that was kept for the listing, if there is one.
+    kept: Option<Arc<StateMachine>>,
+    listed_max: u64,
+    bytes_max: u64,
+}
+
+/// The encoded result of a search.
+struct Searched {
+    result: Vec<u8>,
+    /// The state of a listing that goes on.
+    listed: Option<Arc<StateMachine>>,
 }
 
 impl Queries {
     pub fn new(state_handle: StateHandle) -> Queries {
         let (answers, answered) = mpsc::channel(QUERIES_MAX);
         let program_reads = Arc::new(Semaphore::new(PROGRAM_READS_MAX));
-        Queries { state_handle, answered, answers, program_reads, long_reads: LongReads::new() }
+        Queries {
+            state_handle,
+            answered,
+            answers,
+            program_reads,
+            long_reads: LongReads::new(),
+            listings: BTreeMap::new(),
+        }
+    }
+
+    /// Ends the work for a client that has gone.
+    pub fn forget(&mut self, client: ClientId) {
+        self.long_reads.forget(client);
+        self.listings.remove(&client);
     }
 }
 
@@ -137,14 +169,22 @@ impl EventLoop {
         let prefixes = self.native_clients.prefixes(client);
         let user = self.native_clients.principal(client).and_then(Principal::user).map(str::to_owned);
         let (share, budget) = (self.services.queries.long_reads.share_of(client), Arc::clone(self.memory.budget()));
+        let listing = (query.listed_max > 0).then(|| self.services.queries.listings.entry(client).or_default().clone());
         tokio::spawn(async move {
             let answer = match state_handle.state(query.consistency, query.at_least).await {
                 Ok(View { content: state, at, .. }) => {
                     let user = user.filter(|user| hides_keys(&state, user));
-                    let search = Search { state, prefixes, user, query: query.query, now_ms };
-                    search.run(&share, &budget).await.map(|result| WireAnswer::Found { result, at })
+                    let search = Search { state, prefixes, user, query: query.query, now_ms, page: None };
+                    let result = match &listing {
+                        Some(listing) => search.run_for_page(listing, query.listed_max, &share, &budget).await,
+                        None => search.run(&share, &budget).await.map(|searched| searched.result),
+                    };
+                    result.map(|result| WireAnswer::Found { result, at })
                 }
-                Err(error) => Err(refused(error)),
+                Err(error) => {
+                    listing.iter().filter(|_| error == StateQueryError::Damaged).for_each(ListedState::release);
+                    Err(refused(error))
+                }
             };
             let answer = answer.unwrap_or_else(|because| WireAnswer::Plain(Answer::Refused(because)));
             place.send((client, WireResponse { id, answer, facts: None }));
@@ -154,8 +194,34 @@ impl EventLoop {
 }
 
 impl Search {
+    /// As `run`. Reads from the state that was kept for the listing, and keeps one if more pages will follow.
+    async fn run_for_page(
+        mut self,
+        listing: &ListedState,
+        listed_max: u64,
+        share: &Share,
+        budget: &Arc<Budget>,
+    ) -> Result<Vec<u8>, Refused> {
+        let revision = match &self.query {
+            StoreQuery::Range { query, .. } if query.revision > 0 => query.revision,
+            _ => self.state.map().applied(),
+        };
+        let kept = listing.of(revision);
+        let is_kept = kept.is_some();
+        // An answer for which the budget has no room would be refused again and again.
+        let bytes_max = (budget.capacity_bytes() / 8).max(SHORT_BYTES_MAX / 4) as u64;
+        self.page = Some(Page { kept, listed_max, bytes_max: bytes_max.min(PART_BYTES_MAX) });
+        let Searched { result, listed } = self.run(share, budget).await?;
+        match listed {
+            Some(state) if !is_kept => listing.keep(revision, state, budget),
+            Some(_) => {}
+            None => listing.release(),
+        }
+        Ok(result)
+    }
+
     /// Finds the encoded result on other threads.
-    async fn run(self, share: &Share, budget: &Arc<Budget>) -> Result<Vec<u8>, Refused> {
+    async fn run(self, share: &Share, budget: &Arc<Budget>) -> Result<Searched, Refused> {
         // This state may have newer users than the one that has admitted the query.
         if let Some(user) = &self.user
             && let Some(need) = Need::of_query(&self.query).iter().find(|need| !self.state.user_allows(user, need))
@@ -180,14 +246,26 @@ impl Search {
         LONG_QUERIES.compute(move || search.find()).await.ok_or_else(stopping)
     }
 
-    fn find_if_short(self) -> ControlFlow<Vec<u8>, Search> {
+    /// The state that has the keys. Rights always come from the newest one.
+    fn source(&self) -> &Arc<StateMachine> {
+        self.page.as_ref().and_then(|page| page.kept.as_ref()).unwrap_or(&self.state)
+    }
+
+    fn find_if_short(self) -> ControlFlow<Searched, Search> {
         let is_limited = self.prefixes.is_some() || self.user.is_some();
-        let is_long = ReadCost::of_query(self.state.map(), &self.query, is_limited).is_long();
+        let is_long = ReadCost::of_query(self.source().map(), &self.query, is_limited).is_long();
         if is_long { ControlFlow::Continue(self) } else { ControlFlow::Break(self.find()) }
     }
 
-    fn find(self) -> Vec<u8> {
-        encode_found(self.state.find_within(self.prefixes.as_ref(), self.user.as_deref(), &self.query, self.now_ms))
+    fn find(self) -> Searched {
+        let (StoreQuery::Range { query, skip }, Some(page)) = (&self.query, &self.page) else {
+            let found = self.state.find_within(self.prefixes.as_ref(), self.user.as_deref(), &self.query, self.now_ms);
+            return Searched { result: encode_found(found), listed: None };
+        };
+        let found = self.source().map().range_part(query, *skip, page.bytes_max);
+        let goes_on = found.as_ref().is_ok_and(|found| found.more && (found.entries.len() as u64) < page.listed_max);
+        let listed = goes_on.then(|| Arc::clone(self.source()));
+        Searched { result: encode_found(found.map(QueryResponse::Range)), listed }
     }
 }
 

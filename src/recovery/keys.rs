@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::{Duration, UNIX_EPOCH};
 
 use raftctl_admin::{REQUEST_TIMEOUT, errors, store_errors};
-use raftctl_client::{Aim, Client, DataRequest, Done, random_lease_id};
+use raftctl_client::{Aim, Client, DataRequest, Done, Listing, random_lease_id};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::{EarlierState, Target};
@@ -320,17 +320,12 @@ async fn entries(
     reduce: impl Fn(Entry) -> Entry,
     timeout: Duration,
 ) -> Result<Vec<Entry>, Failure> {
-    let (mut found, mut rest): (Vec<Entry>, _) = (Vec::new(), keys.clone());
-    loop {
-        let query = StoreQuery::Range { query: RangeQuery::new(rest.clone()), skip: 0 };
-        let QueryResponse::Range(part) = ask(client, query, timeout).await? else {
-            return Err(errors::unexpected_answer(WHAT));
-        };
-        let next = part.entries.last().filter(|_| part.more).map(|last| [last.key(), &[0]].concat());
-        found.extend(part.entries.into_iter().map(&reduce));
-        let Some(next) = next else { return Ok(found) };
-        rest.key = next;
+    let mut listing = Listing::new(RangeQuery::new(keys.clone()), Consistency::Linearizable, Index(0));
+    let mut found = Vec::new();
+    while let Some(page) = listing.next(client, timeout).await.map_err(|error| store_errors::not_listed(WHAT, error))? {
+        found.extend(page.range.entries.into_iter().map(&reduce));
     }
+    Ok(found)
 }
 
 async fn leases(client: &mut Client, timeout: Duration) -> Result<BTreeMap<LeaseId, LeaseInfo>, Failure> {

@@ -5,15 +5,13 @@
 use std::time::Duration;
 
 use raftctl_admin::{Admin, REQUEST_TIMEOUT};
-use raftctl_client::Client;
+use raftctl_client::{Client, Listing};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::moment::{EarlierState, Numbering, Search, Target};
 use raftctl_inspect::recent::last_entry;
 use raftctl_kv::api::Consistency;
 use raftctl_kv::codec::{Loaded, Settings};
-use raftctl_kv::state_machine::{
-    ENTRY_VERSION_OF_REQUESTS, KeyRange, QueryResponse, RangeQuery, SessionLimits, StateMachine, StoreQuery,
-};
+use raftctl_kv::state_machine::{ENTRY_VERSION_OF_REQUESTS, KeyRange, RangeQuery, SessionLimits, StateMachine};
 use raftctl_raft::{Index, SnapshotMeta};
 
 use crate::Frontend;
@@ -58,17 +56,14 @@ async fn values_at(client: &mut Client, keys: &KeyRange, index: Index, timeout: 
     let mut values = StateMachine::new(u64::MAX, SessionLimits::default());
     let mut query = RangeQuery::new(keys.clone());
     query.revision = index.0;
-    loop {
-        let range = StoreQuery::Range { query: query.clone(), skip: 0 };
-        let answer = client.query(range, Consistency::Linearizable, index, timeout).await.ok()?;
-        let QueryResponse::Range(part) = answer.result.ok()? else { return None };
-        for entry in &part.entries {
+    let mut listing = Listing::new(query, Consistency::Linearizable, index);
+    while let Some(page) = listing.next(client, timeout).await.ok()? {
+        for entry in &page.range.entries {
             if !entry.lease().is_none() {
                 return None;
             }
             values.put(values.applied() + 1, 1, entry.key(), entry.value());
         }
-        let Some(last) = part.entries.last().filter(|_| part.more) else { return Some(values) };
-        query.keys.key = [last.key(), &[0]].concat();
     }
+    Some(values)
 }

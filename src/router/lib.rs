@@ -161,6 +161,8 @@ pub struct Router<E: Environment> {
     /// The facts that came with the newest status of each node; empty for nodes that are too old to send any.
     facts: BTreeMap<NodeId, NodeFacts>,
     pinned: Option<NodeId>,
+    /// The node for requests that any node may answer, while it is ready.
+    preferred: Option<NodeId>,
     /// When the client last requested the list of members.
     members_requested: Time,
     members_interval: Duration,
@@ -197,6 +199,7 @@ impl<E: Environment> Router<E> {
             members: Members::new(endpoints, now),
             facts: BTreeMap::new(),
             pinned,
+            preferred: None,
             members_requested: now,
             members_interval: MEMBERS_REQUEST_EVERY,
             has_lost_link: false,
@@ -491,6 +494,9 @@ impl<E: Environment> Router<E> {
 
     /// Spreads requests over all members.
     fn any_route(&mut self, now: Time) -> Option<NodeId> {
+        if let Some(node) = self.preferred.filter(|node| self.is_ready(*node, now)) {
+            return Some(node);
+        }
         for node in self.members.ids() {
             self.connect(node, now);
             self.keep_link(node, now + KEPT_AFTER_USE);

@@ -13,6 +13,12 @@ pub(crate) const KEPT_AFTER_SEARCH: Duration = Duration::from_secs(1);
 pub(crate) const KEPT_AFTER_USE: Duration = Duration::from_secs(10);
 
 impl<E: Environment> Router<E> {
+    /// Sends requests that any node may answer to this one while it is ready, and keeps its link until this time.
+    pub fn prefer(&mut self, node: NodeId, until: Time) {
+        self.preferred = Some(node);
+        self.keep_link(node, until);
+    }
+
     pub(crate) fn keep_link(&mut self, node: NodeId, until: Time) {
         if let Some(member) = self.members.get_mut(node) {
             member.kept_until = member.kept_until.max(until);

@@ -18,11 +18,6 @@ pub(crate) fn keys_between(from: Vec<u8>, to: Option<Vec<u8>>) -> Result<KeyRang
     })
 }
 
-/// All keys with this prefix, for a query. With an empty prefix they include the empty key, unlike in a request.
-pub(crate) fn keys_with(prefix: Vec<u8>) -> KeyRange {
-    if prefix.is_empty() { KeyRange::new(prefix, [0]) } else { KeyRange::prefix(prefix) }
-}
-
 /// An id as etcd's tools write it: hexadecimal.
 pub fn lease_id(text: &str) -> Result<LeaseId, String> {
     match u64::from_str_radix(text.strip_prefix("0x").unwrap_or(text), 16) {

@@ -9,4 +9,5 @@ pub(crate) mod lines;
 pub mod output;
 pub(crate) mod plan;
 pub(crate) mod progress;
+mod sink;
 pub mod values;

@@ -30,6 +30,7 @@ use raftctl_system::terminal::is_reader_gone;
 use crate::terminal::advised;
 use crate::terminal::bars::without_bars;
 use crate::terminal::lines::Lines;
+use crate::terminal::sink::Sink;
 use crate::text::yaml::to_yaml;
 
 /// Number of bytes of stdout that are buffered.
@@ -76,7 +77,7 @@ pub struct Printer {
     /// Whether each document is one of many.
     is_stream: bool,
     stdout_is_terminal: bool,
-    stdout: Mutex<BufWriter<io::Stdout>>,
+    stdout: Mutex<BufWriter<Sink>>,
     stdout_has_colors: bool,
     stderr_colors: anstream::ColorChoice,
     lines: Lines,
@@ -93,7 +94,7 @@ impl Printer {
             verbose,
             is_stream: false,
             stdout_is_terminal,
-            stdout: Mutex::new(BufWriter::with_capacity(OUTPUT_BUFFER_BYTES, stdout)),
+            stdout: Mutex::new(BufWriter::with_capacity(OUTPUT_BUFFER_BYTES, Sink::Stdout(stdout))),
             stdout_has_colors,
             stderr_colors: color_choice(color, &io::stderr()),
             lines,
@@ -237,6 +238,15 @@ impl Printer {
         Ok(())
     }
 
+    /// Lets another thread write what `print` prints. A reader that pauses would otherwise stop this thread, and with it
+    /// the connections to the nodes.
+    pub async fn print_in_background(&self, print: impl FnOnce() -> Result<(), Failure>) -> Result<(), Failure> {
+        self.lock().get_mut().begin_collecting();
+        let printed = print().and_then(|()| self.flush());
+        let written = self.lock().get_mut().write_collected();
+        printed.and(written.await.map_err(Failure::from))
+    }
+
     /// For commands that follow something, and may write nothing for a long time.
     ///
     /// # Errors
@@ -364,7 +374,7 @@ impl Printer {
         let _ = without_bars(|| stderr.write_all(text.as_bytes()));
     }
 
-    fn lock(&self) -> MutexGuard<'_, BufWriter<io::Stdout>> {
+    fn lock(&self) -> MutexGuard<'_, BufWriter<Sink>> {
         self.stdout.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -24,7 +24,7 @@ use raftctl_kv::state_machine::leases::LEASE_MS_MAX;
 use raftctl_kv::state_machine::queries::PART_BYTES_MAX;
 use raftctl_kv::state_machine::{
     Change, Command, Condition, DeleteRange, KeyRange, Operation, Outcome, RangeQuery, Rejection, Step, StepResponse,
-    StoreRequest, StoreResponse, Transaction, Txn, TxnStep, Update,
+    StoreError, StoreRequest, StoreResponse, Transaction, Txn, TxnStep, Update,
 };
 use raftctl_node::Work;
 use raftctl_observe::client_meter::Protocol;
@@ -50,6 +50,10 @@ const VALUE_BYTES_MAX: usize = 4 << 20;
 
 /// Shortest time to live of a key.
 const TTL_MIN: Duration = Duration::from_millis(100);
+
+/// Precedes the revision in the `at_least` of a next page, which must show exactly that revision. During an upgrade,
+/// the next page may come from a node of 0.6.0, which would refuse an option of its own.
+const EXACTLY: &str = "0";
 
 const REVISION: HeaderName = HeaderName::from_static("revision");
 const CREATED: HeaderName = HeaderName::from_static("created");
@@ -174,11 +178,11 @@ fn not_allowed() -> Refusal {
 impl KeyRequest<'_> {
     async fn read(mut self) -> Answer {
         let is_list = self.options.flag("list")?;
-        let at_least = Index(self.options.number("at_least")?.unwrap_or(0));
         let is_stale = self.options.flag("stale")?;
         if is_list {
-            return self.list(is_stale, at_least).await;
+            return self.list(is_stale).await;
         }
+        let at_least = Index(self.options.number("at_least")?.unwrap_or(0));
         let key = self.take_key()?;
         self.options.end()?;
         let pass = self.login.turn(Work::GET.stale_if(is_stale)).await;
@@ -205,31 +209,43 @@ impl KeyRequest<'_> {
     }
 
     /// All keys with this prefix, in order, up to the size of one answer.
-    async fn list(mut self, is_stale: bool, at_least: Index) -> Answer {
+    async fn list(mut self, is_stale: bool) -> Answer {
         let after = self.options.bytes("after");
+        let is_exact = after.is_some() && self.options.begins_with("at_least", EXACTLY);
+        let at_least = Index(self.options.number("at_least")?.unwrap_or(0));
         let mut query = RangeQuery::new(KeyRange::prefix(&self.key[..]));
+        query.revision = if is_exact { at_least.0 } else { 0 };
         query.limit = self.options.number("limit")?.unwrap_or(0);
         query.keys_only = self.options.flag("keys_only")?;
         self.options.end()?;
-        if let Some(after) = after.filter(|after| *after >= self.key) {
-            query.keys.key = [&after[..], &[0]].concat();
+        if let Some(after) = after {
+            query.continue_after(&after);
         }
         let pass = self.login.turn(Work::QUERY.stale_if(is_stale)).await;
         let view =
             self.service.state_for(&self.login, at_least, is_stale).await?.permit_keys(&self.login, &query.keys)?;
         let (state, part) = (view.content, query.clone());
-        let is_long = ReadCost::new(state.map()).and_keys(&query.keys).is_long();
+        let is_long = ReadCost::new(state.map()).and_range(&query).is_long();
         // A page may be shorter, because it names the next one.
         let bytes_max = PART_BYTES_MAX.min(self.service.whole_bytes_max(self.call()) as u64);
         let found = self.service.compute(is_long, move || state.map().range_part(&part, 0, bytes_max)).await?;
-        let found = found.map_err(|error| Failure::of_store(&error))?;
+        let at = if query.revision == 0 { view.at.0 } else { query.revision };
+        let found = found.map_err(|error| match error {
+            StoreError::Compacted { .. } => Refusal::new(
+                StatusCode::GONE,
+                format!(
+                    "the list began at revision {at}, which the history no longer has; begin again at the first page"
+                ),
+            ),
+            error => Failure::of_store(&error).into(),
+        })?;
         pass.finish(found.entries.iter().map(|entry| entry.key().len() + entry.value().len()).sum());
         let text = || {
             let items: Vec<ItemView> =
                 found.entries.iter().map(|entry| ItemView::of(&item_of(entry), !query.keys_only, false)).collect();
-            let mut body = json!({"at": view.at.0, "more": found.more, "items": items});
+            let mut body = json!({"at": at, "more": found.more, "items": items});
             if let Some(last) = found.entries.last().filter(|_| found.more) {
-                body["next"] = json!(next_page(&self.key, last.key(), &query, is_stale, at_least));
+                body["next"] = json!(next_page(&self.key, last.key(), &query, is_stale, at));
             }
             line(&body)
         };
@@ -387,13 +403,12 @@ fn line(body: &Value) -> String {
     in_one_line(body.to_string()).into_owned() + "\n"
 }
 
-/// The path of the next page of a list, with the options of this one.
-fn next_page(prefix: &[u8], last: &[u8], query: &RangeQuery, is_stale: bool, at_least: Index) -> String {
-    let number = |name: &str, number: u64| if number > 0 { format!("&{name}={number}") } else { String::new() };
-    let (limit, at_least) = (number("limit", query.limit), number("at_least", at_least.0));
+/// The path of the next page of a list at a revision, with the options of this one.
+fn next_page(prefix: &[u8], last: &[u8], query: &RangeQuery, is_stale: bool, at: u64) -> String {
+    let limit = if query.limit > 0 { format!("&limit={}", query.limit) } else { String::new() };
     let keys_only = if query.keys_only { "&keys_only" } else { "" };
     let stale = if is_stale { "&stale" } else { "" };
-    format!("/kv/{}?list&after={}{limit}{keys_only}{stale}{at_least}", encoded(prefix), encoded(last))
+    format!("/kv/{}?list&after={}{limit}{keys_only}{stale}&at_least={EXACTLY}{at}", encoded(prefix), encoded(last))
 }
 
 /// The log entry for one write: the short form, unless the write has a condition or a time to live.
@@ -446,11 +461,9 @@ mod tests {
     #[test]
     fn the_path_of_the_next_page_has_the_options_of_the_first() {
         let mut query = RangeQuery::new(KeyRange::prefix("a b/"));
-        let next =
-            |query: &RangeQuery, is_stale, at_least| next_page(b"a b/", b"a b/1", query, is_stale, Index(at_least));
-        assert_eq!(next(&query, false, 0), "/kv/a%20b/?list&after=a%20b/1");
-        assert_eq!(next(&query, true, 0), "/kv/a%20b/?list&after=a%20b/1&stale");
+        let next = |query: &RangeQuery, is_stale| next_page(b"a b/", b"a b/1", query, is_stale, 58);
+        assert_eq!(next(&query, false), "/kv/a%20b/?list&after=a%20b/1&at_least=058");
         (query.limit, query.keys_only) = (5, true);
-        assert_eq!(next(&query, true, 58), "/kv/a%20b/?list&after=a%20b/1&limit=5&keys_only&stale&at_least=58");
+        assert_eq!(next(&query, true), "/kv/a%20b/?list&after=a%20b/1&limit=5&keys_only&stale&at_least=058");
     }
 }

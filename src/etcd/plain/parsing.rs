@@ -58,6 +58,11 @@ impl Options {
         self.0.iter().any(|(known, value)| known == name && value.is_none())
     }
 
+    pub fn begins_with(&self, name: &str, start: &str) -> bool {
+        let begins = |value: &Vec<u8>| value.starts_with(start.as_bytes());
+        self.0.iter().any(|(known, value)| known == name && value.as_ref().is_some_and(begins))
+    }
+
     /// Whether an option is there. It may have the value `true` or `1`, or none.
     pub fn flag(&mut self, name: &str) -> Result<bool, Refusal> {
         match self.bytes(name).as_deref() {

@@ -6,6 +6,7 @@ pub mod etcd;
 mod etcd_limits;
 mod forwarded;
 mod imports;
+pub mod listings;
 mod locks;
 pub mod order;
 mod reaching;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use crate::applications::listings::{assert_unchanged_by, change};
 use crate::applications::order::assert_ordered;
 use crate::common::{Home, Reader, Writer, pipe, released_binary, wait_for, wait_until};
 
@@ -54,6 +55,8 @@ fn a_mixed_cluster_serves_both_versions_and_is_rolled_back_and_upgraded() {
         assert_ordered(&mut pipe, seed, &mut counters, || make_leader(&mut shell, leader));
         exchange_writes(&mut shell, leader);
     }
+    assert_unchanged_by(&home, &[], || change(&home, 10));
+    shell.ok("raftctl delete --prefix k/ --yes && raftctl delete --prefix other/ --yes");
 
     let writer = Writer::start(&home);
     shell.ok("old cluster restart --rolling");

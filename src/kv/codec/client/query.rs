@@ -22,11 +22,14 @@ pub struct Question {
     pub query: StoreQuery,
     pub consistency: Consistency,
     pub at_least: Index,
+    /// For a page of a listing: the number of entries that the client still wants, including those of this page. The
+    /// node keeps the state for the rest. Zero for any other query.
+    pub listed_max: u64,
 }
 
 impl Question {
     pub fn new(query: StoreQuery, consistency: Consistency, at_least: Index) -> Question {
-        Question { query, consistency, at_least }
+        Question { query, consistency, at_least, listed_max: 0 }
     }
 }
 
@@ -42,8 +45,8 @@ pub fn decode_query(question: &Bytes) -> Result<Question, EntryError> {
 }
 
 convert! { Question = QuestionMessage {
-    [query consistency] (Question { query, consistency, at_least: Index(at_least) })
-        = (QuestionMessage { consistency, at_least, what: Some(query) }),
+    [query consistency] (Question { query, consistency, at_least: Index(at_least), listed_max })
+        = (QuestionMessage { consistency, at_least, listed_max, what: Some(query) }),
 } }
 
 convert! { StoreQuery = QueryKind {
@@ -110,6 +113,7 @@ message! {
         consistency: int32 = 16,
         at_least: uint64 = 17,
         what: (oneof(QueryKind), tags(18, 19, 20, 40)) Option<QueryKind>,
+        listed_max: uint64 = 41,
     }
 }
 
@@ -188,7 +192,7 @@ mod tests {
             (StoreQuery::Leases { from: LeaseId(-5), limit: 2, wants_keys: true }, Consistency::Stale),
             (StoreQuery::Program { read: b"{}".to_vec() }, Consistency::Linearizable),
         ] {
-            let question = Question { query, consistency, at_least: Index(4) };
+            let question = Question { query, consistency, at_least: Index(4), listed_max: 9 };
             assert_eq!(decode_query(&encode_query(&question)), Ok(question));
         }
     }

@@ -52,7 +52,7 @@ impl Fields {
             return Ok(None);
         }
         let keys = match self.optional_bytes("prefix")? {
-            Some(prefix) => store::keys_with(prefix),
+            Some(prefix) => KeyRange::listing(prefix),
             None => {
                 let from = self.optional_bytes("from")?.unwrap_or_default();
                 store::keys_between(from, self.optional_bytes("to")?)?
@@ -65,6 +65,12 @@ impl Fields {
         (query.descending, query.keys_only) = (self.flag("reverse")?, self.flag("keys_only")?);
         (query.count_only, query.limit) = (self.flag("count_only")?, self.number("limit")?.unwrap_or(0));
         query.revision = self.number("at")?.unwrap_or(0);
+        if let Some(after) = self.optional_bytes("after")? {
+            if query.order != Order::Key {
+                return Err("`after` needs the order of the keys; use `skip` with this `sort`".to_owned());
+            }
+            query.continue_after(&after);
+        }
         let skip = self.number("skip")?.unwrap_or(0);
         let hides_values = query.keys_only;
         let request = self.read(DataRequest::range(query, skip))?;

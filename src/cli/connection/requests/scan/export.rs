@@ -8,7 +8,7 @@ use raftctl_diagnostic::{Exit, Failure};
 use raftctl_inspect::text;
 use raftctl_kv::api::Item;
 use raftctl_kv::codec::text::values::{self, ItemView};
-use raftctl_kv::state_machine::LeaseId;
+use raftctl_kv::state_machine::Entry;
 use serde_json::Value;
 
 use super::Args;
@@ -50,8 +50,6 @@ pub(super) struct Export<'a> {
     pub progress: Progress,
     began: Instant,
     pub key_count: u64,
-    /// Whether the cluster has not said which keys have leases.
-    pub has_unknown_ttls: bool,
     is_finished: bool,
 }
 
@@ -69,16 +67,7 @@ impl<'a> Export<'a> {
             OutputFormat::Json | OutputFormat::Yaml => Format::Documents,
             OutputFormat::Csv => Format::Csv,
         };
-        Export {
-            printer,
-            arguments,
-            format,
-            progress,
-            began: Instant::now(),
-            key_count: 0,
-            has_unknown_ttls: false,
-            is_finished: false,
-        }
+        Export { printer, arguments, format, progress, began: Instant::now(), key_count: 0, is_finished: false }
     }
 
     /// Whether the output tells an import about leases and failures. The table has no place for them.
@@ -86,7 +75,8 @@ impl<'a> Export<'a> {
         self.format != Format::Table && !self.arguments.keys_only
     }
 
-    pub fn print(&mut self, item: &Item, lease: LeaseId, ttl_ms: Option<u64>) -> Result<(), Failure> {
+    pub fn print(&mut self, entry: &Entry, ttl_ms: Option<u64>) -> Result<(), Failure> {
+        let (item, lease) = (&values::item_of(entry), entry.lease());
         self.begin()?;
         let Args { keys_only, base64, .. } = *self.arguments;
         let lease_text = (self.is_for_import() && !lease.is_none()).then(|| store::lease_text(lease));
@@ -146,9 +136,6 @@ impl<'a> Export<'a> {
         if was_shown {
             let keys = counted_in_groups(self.key_count, "key");
             self.printer.message(format_args!("Exported {keys}{}.", took(self.began.elapsed())));
-        }
-        if self.has_unknown_ttls {
-            self.printer.alert("the cluster did not tell the TTLs of some keys; an import would make them permanent");
         }
         Ok(Exit::Done)
     }
