@@ -449,7 +449,7 @@ impl<'a> Pipe<'a> {
         if let Ok(Done::Called { answer }) = &reply.result {
             return self.answers.push(protocol::program::answered(&open.id, &reply, answer.as_ref()));
         }
-        self.print(&protocol::served(&open.id, reply, open.base64, open.hides_values));
+        self.answers.push(protocol::served(open.id, reply, open.base64, open.hides_values));
     }
 
     fn lock(&mut self, open: Open, mut options: LockOptions, timeout: Duration) {

@@ -11,12 +11,13 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use raftctl_client::{Cause, ClientError, DataReply, DataRequest, Done, LockOptions, NotDone};
 use raftctl_diagnostic::Code;
-use raftctl_kv::api::{Consistency, Item, KeyChange, Keys};
+use raftctl_kv::api::{Consistency, KeyChange, Keys};
 use raftctl_kv::codec::text;
 use raftctl_kv::codec::text::transaction::{self, ConditionText, StepText, TransactionText};
 use raftctl_kv::codec::text::values::{ItemView, as_text, change_text, mark_base64};
 use raftctl_kv::state_machine::{Command, Expect, Operation, Rejection, TransactionRejection};
 use raftctl_raft::Index;
+use serde::Serializer as _;
 use serde::de::{Deserialize, Deserializer, Error as _, MapAccess, Visitor};
 use serde_json::map::Entry;
 use serde_json::value::RawValue;
@@ -148,18 +149,18 @@ pub(crate) fn parse(text: &[u8]) -> Result<Line, Refused> {
 }
 
 /// The fields of a request, with details that a map would lose.
-struct Request {
+struct Request<'de> {
     fields: Map<String, Value>,
     /// The fields in `TEXTS`.
     texts: BTreeMap<String, Box<RawValue>>,
     /// A field that occurs twice.
     duplicate: Option<String>,
     /// The id as the user typed it.
-    id_text: Option<String>,
+    id_text: Option<&'de str>,
 }
 
-impl<'de> Deserialize<'de> for Request {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Request, D::Error> {
+impl<'de> Deserialize<'de> for Request<'de> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Request<'de>, D::Error> {
         deserializer.deserialize_map(RequestVisitor)
     }
 }
@@ -167,13 +168,13 @@ impl<'de> Deserialize<'de> for Request {
 struct RequestVisitor;
 
 impl<'de> Visitor<'de> for RequestVisitor {
-    type Value = Request;
+    type Value = Request<'de>;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str("a JSON object")
     }
 
-    fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Request, A::Error> {
+    fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Request<'de>, A::Error> {
         let mut request = Request { fields: Map::new(), texts: BTreeMap::new(), duplicate: None, id_text: None };
         while let Some(name) = access.next_key::<String>()? {
             if TEXTS.contains(&name.as_str()) {
@@ -183,8 +184,8 @@ impl<'de> Visitor<'de> for RequestVisitor {
                 continue;
             }
             let value = if name == "id" {
-                let raw: Box<RawValue> = access.next_value()?;
-                request.id_text = Some(raw.get().to_owned());
+                let raw: &RawValue = access.next_value()?;
+                request.id_text = Some(raw.get());
                 serde_json::from_str(raw.get()).map_err(A::Error::custom)?
             } else {
                 access.next_value()?
@@ -453,55 +454,62 @@ pub(crate) fn interrupted(is_write: bool) -> ClientError {
     }
 }
 
+/// The fields of an answer. Building a JSON object for them would take a sixth of the time of a request.
+type AnswerFields = Vec<(&'static str, Value)>;
+
 /// The answer to a read or a write, except for calls of the program.
-pub(crate) fn served(id: &Value, reply: DataReply, base64: bool, hides_values: bool) -> Value {
-    let mut answer = match reply.result {
-        Ok(done) => done_answer(id, done, base64, hides_values),
-        Err(why) => return not_done(id, reply.at, why, base64),
-    };
-    if let Some(term) = reply.term {
-        answer["revision"] = json!(reply.at.0);
-        answer["term"] = json!(term.0);
+pub(crate) fn served(id: Value, reply: DataReply, base64: bool, hides_values: bool) -> String {
+    let mut fields = AnswerFields::with_capacity(12);
+    match reply.result.map(|done| add_result(&mut fields, done, base64, hides_values)) {
+        Ok(Some(())) => {}
+        Ok(None) => return unexpected(&id).to_string(),
+        Err(why) => return not_done(&id, reply.at, why, base64).to_string(),
     }
-    answer["at"] = json!(reply.at.0);
-    answer["node"] = json!(reply.node);
-    answer
+    if let Some(term) = reply.term {
+        fields.extend([("revision", reply.at.0.into()), ("term", term.0.into())]);
+    }
+    fields.extend([("at", reply.at.0.into()), ("id", id), ("node", reply.node.into()), ("ok", true.into())]);
+    fields.sort_by_key(|(name, _)| *name);
+    let mut line = Vec::with_capacity(128);
+    let pairs = fields.iter().map(|(name, value)| (name, value));
+    serde_json::Serializer::new(&mut line).collect_map(pairs).expect("answers are plain data");
+    String::from_utf8(line).expect("JSON is UTF-8")
 }
 
-fn done_answer(id: &Value, done: Done, base64: bool, hides_values: bool) -> Value {
+/// None if no request of a pipe has such a result.
+fn add_result(fields: &mut AnswerFields, done: Done, base64: bool, hides_values: bool) -> Option<()> {
     match done {
-        Done::Written | Done::LeaseRevoked => json!({"id": id, "ok": true}),
-        Done::Deleted { found } | Done::Leased { found } => json!({"id": id, "ok": true, "found": found}),
-        Done::RangeDeleted { count } => json!({"id": id, "ok": true, "deleted": count}),
-        Done::Incremented { value } => json!({"id": id, "ok": true, "value": value.to_string()}),
+        Done::Written | Done::LeaseRevoked => {}
+        Done::Deleted { found } | Done::Leased { found } => fields.push(("found", found.into())),
+        Done::RangeDeleted { count } => fields.push(("deleted", count.into())),
+        Done::Incremented { value } => fields.push(("value", value.to_string().into())),
         Done::Transaction(transaction) => {
             let results = transaction::results(&transaction, base64);
-            json!({"id": id, "ok": true, "branch": transaction.branch.word(), "results": results})
+            fields.extend([("branch", transaction.branch.word().into()), ("results", json!(results))]);
         }
-        Done::Value(item) => values_of(id, item.as_ref(), base64),
+        Done::Value(None) | Done::LockHolder(None) => fields.push(("found", false.into())),
+        Done::Value(Some(item)) => {
+            fields.extend([
+                ("found", true.into()),
+                ("revision", item.revision.0.into()),
+                ("version", item.version.into()),
+            ]);
+            add_texts(fields, ["value"], [&item.value], base64);
+        }
         Done::Items { items, more, count } => {
             let views: Vec<ItemView> = items.iter().map(|item| ItemView::of(item, !hides_values, base64)).collect();
-            let mut answer = json!({"id": id, "ok": true, "items": views, "more": more});
-            if let Some(count) = count {
-                answer["count"] = json!(count);
-            }
-            answer
+            fields.extend([("items", json!(views)), ("more", more.into())]);
+            fields.extend(count.map(|count| ("count", count.into())));
         }
-        done => store::done_answer(id, done, base64),
+        done => return store::add_result(fields, done, base64),
     }
+    Some(())
 }
 
-/// The result of a read of one key.
-fn values_of(id: &Value, item: Option<&Item>, base64: bool) -> Value {
-    let mut answer = json!({"id": id, "ok": true, "found": item.is_some()});
-    if let Some(item) = item {
-        let (mut texts, base64) = as_text(&[&item.value], base64);
-        answer["value"] = json!(texts.pop());
-        answer["revision"] = json!(item.revision.0);
-        answer["version"] = json!(item.version);
-        mark_base64(&mut answer, base64);
-    }
-    answer
+fn add_texts<const N: usize>(fields: &mut AnswerFields, names: [&'static str; N], bytes: [&[u8]; N], base64: bool) {
+    let (texts, base64) = as_text(&bytes, base64);
+    fields.extend(names.into_iter().zip(texts.into_iter().map(Value::from)));
+    fields.extend(base64.then_some(("base64", Value::Bool(true))));
 }
 
 /// The answer to a read or a write that had no effect.

@@ -14,7 +14,11 @@ const LINE_ENDS: [(char, &str); 3] = [('\u{85}', "\\u0085"), ('\u{2028}', "\\u20
 
 /// The same JSON, with escapes for characters at which some readers would end its line.
 pub fn in_one_line<'a>(json: impl Into<Cow<'a, str>>) -> Cow<'a, str> {
-    LINE_ENDS.into_iter().fold(json.into(), |json, (end, escape)| match json.contains(end) {
+    let json = json.into();
+    if json.is_ascii() {
+        return json;
+    }
+    LINE_ENDS.into_iter().fold(json, |json, (end, escape)| match json.contains(end) {
         true => json.replace(end, escape).into(),
         false => json,
     })

@@ -9,7 +9,7 @@ use raftctl_kv::state_machine::{KeyRange, LeaseId, Operation, Order, RangeQuery,
 use raftctl_raft::Index;
 use serde_json::{Value, json};
 
-use super::{Fields, PipeRequest, refusal, unexpected};
+use super::{AnswerFields, Fields, PipeRequest, add_texts, refusal};
 use crate::connection::background_locks::LockEnd;
 use crate::connection::requests::leases::LeaseView;
 use crate::connection::store;
@@ -138,34 +138,31 @@ impl Fields {
 }
 
 /// The answer to a request about leases and locks.
-pub(super) fn done_answer(id: &Value, done: Done, base64: bool) -> Value {
+pub(super) fn add_result(fields: &mut AnswerFields, done: Done, base64: bool) -> Option<()> {
     match done {
-        Done::LeaseGranted { id: lease, ttl_ms } => {
-            json!({"id": id, "ok": true, "lease": store::lease_text(lease), "ttl_ms": ttl_ms})
+        Done::LeaseGranted { id, ttl_ms } => {
+            fields.extend([("lease", store::lease_text(id).into()), ("ttl_ms", ttl_ms.into())]);
         }
         Done::LeasesRenewed { ttls_ms } => {
             let ttl_ms = ttls_ms.first().copied().unwrap_or_default();
-            json!({"id": id, "ok": true, "found": ttl_ms > 0, "ttl_ms": ttl_ms})
+            fields.extend([("found", (ttl_ms > 0).into()), ("ttl_ms", ttl_ms.into())]);
         }
         Done::Leases { leases, more } => {
             let views: Vec<LeaseView> = leases.iter().map(|lease| LeaseView::of(lease, false)).collect();
-            json!({"id": id, "ok": true, "leases": views, "more": more})
+            fields.extend([("leases", json!(views)), ("more", more.into())]);
         }
         Done::Lease(lease) => {
             let views: Vec<LeaseView> = lease.iter().map(|lease| LeaseView::of(lease, true)).collect();
-            json!({"id": id, "ok": true, "leases": views, "more": false})
+            fields.extend([("leases", json!(views)), ("more", false.into())]);
         }
-        Done::LockHolder(None) => json!({"id": id, "ok": true, "found": false}),
         Done::LockHolder(Some(holder)) => {
-            let (texts, base64) = as_text(&[&holder.key, &holder.value], base64);
-            let (token, lease) = (holder.token.0, store::lease_text(holder.lease));
-            let mut answer = json!({"id": id, "ok": true, "found": true, "token": token, "lease": lease});
-            (answer["key"], answer["value"]) = (json!(texts[0]), json!(texts[1]));
-            mark_base64(&mut answer, base64);
-            answer
+            let lease = store::lease_text(holder.lease);
+            fields.extend([("found", true.into()), ("token", holder.token.0.into()), ("lease", lease.into())]);
+            add_texts(fields, ["key", "value"], [&holder.key, &holder.value], base64);
         }
-        _ => unexpected(id),
+        _ => return None,
     }
+    Some(())
 }
 
 pub(super) fn refused(id: &Value, error: StoreError) -> Value {
