@@ -1,8 +1,9 @@
-//! Finds the watches that contain a key. Most watches are for one key or a prefix, and are looked up by that. Only
-//! watches of other ranges are compared with the key one by one.
+//! Finds the watches that contain a key. Watches of one key are looked up by that key. Those of prefixes and of other
+//! ranges share an interval tree, so a key is compared with few ranges that do not contain it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::intervals::{End, Intervals};
 use crate::state_machine::KeyRange;
 
 /// The keys of a watch.
@@ -17,17 +18,19 @@ pub enum Watched<'a> {
 #[derive(Clone, Debug)]
 pub struct WatchedKeys<W> {
     by_key: BTreeMap<Vec<u8>, BTreeSet<W>>,
-    by_prefix: BTreeMap<Vec<u8>, BTreeSet<W>>,
-    /// Number of prefixes of each length.
-    prefix_lengths: BTreeMap<usize, usize>,
-    others: BTreeMap<W, KeyRange>,
+    by_range: Intervals<W>,
     len: usize,
+}
+
+/// Where the index has a watch.
+enum Place<'a> {
+    Key(&'a [u8]),
+    Interval(&'a [u8], End),
 }
 
 impl<W> Default for WatchedKeys<W> {
     fn default() -> WatchedKeys<W> {
-        let (by_key, by_prefix, others) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        WatchedKeys { by_key, by_prefix, prefix_lengths: BTreeMap::new(), others, len: 0 }
+        WatchedKeys { by_key: BTreeMap::new(), by_range: Intervals::default(), len: 0 }
     }
 }
 
@@ -42,132 +45,156 @@ impl<W: Copy + Ord> WatchedKeys<W> {
 
     pub fn insert(&mut self, keys: Watched<'_>, watch: W) {
         self.len += 1;
-        match keys {
-            Watched::One(key) => {
-                self.by_key.entry(key.to_vec()).or_default().insert(watch);
-            }
-            Watched::Prefix(prefix) => {
-                let watches = self.by_prefix.entry(prefix.to_vec()).or_default();
-                if watches.is_empty() {
-                    *self.prefix_lengths.entry(prefix.len()).or_default() += 1;
-                }
-                watches.insert(watch);
-            }
-            Watched::Range(range) => {
-                self.others.insert(watch, range.clone());
-            }
+        match keys.place() {
+            Place::Key(key) => _ = self.by_key.entry(key.to_vec()).or_default().insert(watch),
+            Place::Interval(start, end) => self.by_range.insert(start, end, watch),
         }
     }
 
     pub fn remove(&mut self, keys: Watched<'_>, watch: W) {
         self.len -= 1;
-        match keys {
-            Watched::One(key) => {
-                remove_from(&mut self.by_key, key, watch);
-            }
-            Watched::Prefix(prefix) => {
-                if remove_from(&mut self.by_prefix, prefix, watch) {
-                    let count = self.prefix_lengths.get_mut(&prefix.len()).expect("it was counted");
-                    *count -= 1;
-                    if *count == 0 {
-                        self.prefix_lengths.remove(&prefix.len());
-                    }
+        match keys.place() {
+            Place::Key(key) => {
+                let watches = self.by_key.get_mut(key).expect("a watch that is removed was there");
+                watches.remove(&watch);
+                if watches.is_empty() {
+                    self.by_key.remove(key);
                 }
             }
-            Watched::Range(_) => {
-                self.others.remove(&watch);
-            }
+            Place::Interval(start, end) => self.by_range.remove(start, &end, &watch),
         }
     }
 
     /// The watches that this key concerns.
-    pub fn watching(&self, key: &[u8]) -> impl Iterator<Item = W> {
-        let others = self.others.iter().filter(|(_, range)| range.contains(key)).map(|(watch, _)| watch);
-        self.groups_watching(key).flatten().chain(others).copied()
+    pub fn watching(&self, key: &[u8]) -> Vec<W> {
+        let mut found = Vec::new();
+        self.each_group_watching(key, |watches| found.extend(watches));
+        found
     }
 
-    /// The watches of this key, and those of each of its prefixes. No group is empty.
-    pub fn groups_watching(&self, key: &[u8]) -> impl Iterator<Item = &BTreeSet<W>> {
-        let prefixes = self.prefix_lengths.keys().filter_map(|length| self.by_prefix.get(key.get(..*length)?));
-        self.by_key.get(key).into_iter().chain(prefixes)
+    /// Visits the watches of this key, and then those of each prefix or range that contains it. No group is empty.
+    pub fn each_group_watching<'a>(&'a self, key: &[u8], mut visit: impl FnMut(&'a BTreeSet<W>)) {
+        if let Some(watches) = self.by_key.get(key) {
+            visit(watches);
+        }
+        self.by_range.each_containing(key, &mut visit);
     }
 }
 
 impl<'a> From<&'a KeyRange> for Watched<'a> {
     fn from(range: &'a KeyRange) -> Watched<'a> {
-        let one = only_key(range).map(Watched::One);
-        one.or_else(|| prefix(range).map(Watched::Prefix)).unwrap_or(Watched::Range(range))
+        Watched::Range(range)
     }
 }
 
-/// The key of a range that has only one.
-fn only_key(range: &KeyRange) -> Option<&[u8]> {
-    let is_next = range.range_end.strip_prefix(&range.key[..]) == Some(b"\0");
-    (range.is_one() || is_next).then_some(&range.key[..])
+impl<'a> Watched<'a> {
+    fn place(self) -> Place<'a> {
+        let end_of = |range: &KeyRange| match &range.range_end[..] {
+            [0] => End::Open,
+            end => End::Before(end.into()),
+        };
+        match self {
+            Watched::One(key) => Place::Key(key),
+            Watched::Prefix(prefix) => Place::Interval(prefix, end_of(&KeyRange::prefix(prefix))),
+            // No range contains the empty key.
+            Watched::Range(range) if range.key.is_empty() => Place::Interval(b"\0", end_of(range)),
+            Watched::Range(range) if has_one_key(range) => Place::Key(&range.key),
+            Watched::Range(range) => Place::Interval(&range.key, end_of(range)),
+        }
+    }
 }
 
-/// The prefix of a range that holds exactly the keys with this prefix. A range of all keys but the empty one has the
-/// prefix "", because the empty key cannot be watched.
-fn prefix(range: &KeyRange) -> Option<&[u8]> {
-    if range.key == b"\0" && range.range_end == b"\0" {
-        return Some(&[]);
-    }
-    let (last, start) = range.range_end.split_last()?;
-    (range.key.strip_prefix(start) == Some(&[last.checked_sub(1)?][..])).then_some(&range.key[..])
-}
-
-/// Removes a watch; true if it was the last one of its key.
-fn remove_from<W: Ord>(watches: &mut BTreeMap<Vec<u8>, BTreeSet<W>>, key: &[u8], watch: W) -> bool {
-    let there = watches.get_mut(key).expect("a watch that is removed was there");
-    there.remove(&watch);
-    let is_last = there.is_empty();
-    if is_last {
-        watches.remove(key);
-    }
-    is_last
+fn has_one_key(range: &KeyRange) -> bool {
+    range.is_one() || range.range_end.strip_prefix(&range.key[..]) == Some(b"\0")
 }
 
 #[cfg(test)]
 mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+    use proptest::sample::{Index, select};
+    use proptest::test_runner::{Config, RngSeed};
+
     use super::*;
 
-    #[test]
-    fn a_key_finds_the_watches_that_contain_it() {
-        let range = |key: &[u8], end: &[u8]| KeyRange::new(key, end);
-        let ranges = [
-            range(b"a", b""),
-            range(b"a", b"a\0"),
-            range(b"a", b"b"),
-            range(b"ab", b"ac"),
-            range(b"\0", b"\0"),
-            range(b"b", b"\0"),
-            range(b"a", b"ab"),
-            range(b"a\xff", b"b"),
-            range(b"\xff\xff", b"\0"),
-        ];
-        let mut keys = WatchedKeys::default();
-        for (watch, range) in ranges.iter().enumerate() {
-            keys.insert(range.into(), watch);
-        }
-        for removed in 0..=ranges.len() {
-            for wanted in [&b"\0"[..], b"a", b"a\0", b"aa", b"ab", b"abc", b"a\xff", b"a\xffx", b"b", b"\xff\xff\xff"] {
-                let contain = |(watch, range): (usize, &KeyRange)| range.contains(wanted).then_some(watch);
-                let expected: BTreeSet<usize> = ranges.iter().enumerate().skip(removed).filter_map(contain).collect();
-                assert_eq!(keys.watching(wanted).collect::<BTreeSet<_>>(), expected, "{wanted:?}");
-            }
-            if let Some(range) = ranges.get(removed) {
-                keys.remove(range.into(), removed);
+    /// The keys of a watch, with the plain rule for them.
+    #[derive(Clone, Debug)]
+    enum Keys {
+        One(Vec<u8>),
+        Prefix(Vec<u8>),
+        Range(KeyRange),
+    }
+
+    impl Keys {
+        fn watched(&self) -> Watched<'_> {
+            match self {
+                Keys::One(key) => Watched::One(key),
+                Keys::Prefix(prefix) => Watched::Prefix(prefix),
+                Keys::Range(range) => range.into(),
             }
         }
-        assert!(keys.is_empty() && keys.prefix_lengths.is_empty() && keys.by_prefix.is_empty());
+
+        fn contains(&self, key: &[u8]) -> bool {
+            match self {
+                Keys::One(one) => key == one,
+                Keys::Prefix(prefix) => key.starts_with(prefix),
+                Keys::Range(range) => range.contains(key),
+            }
+        }
+    }
+
+    fn key() -> impl Strategy<Value = Vec<u8>> {
+        vec(select(&b"\0ab\xff"[..]), 0..4)
+    }
+
+    fn keys() -> impl Strategy<Value = Keys> {
+        prop_oneof![
+            1 => key().prop_map(Keys::One),
+            2 => key().prop_map(Keys::Prefix),
+            4 => (key(), key()).prop_map(|(key, end)| Keys::Range(KeyRange::new(key, end))),
+        ]
+    }
+
+    proptest! {
+        #![proptest_config(Config { rng_seed: RngSeed::Fixed(1), ..Config::default() })]
+
+        #[test]
+        fn a_key_finds_the_same_watches_as_in_a_plain_list(
+            steps in vec((keys(), proptest::option::weighted(0.4, any::<Index>()), key()), 0..120),
+        ) {
+            let (mut index, mut list) = (WatchedKeys::default(), Vec::new());
+            for (watch, (keys, removed, key)) in steps.into_iter().enumerate() {
+                index.insert(keys.watched(), watch);
+                list.push((watch, keys));
+                if let Some(removed) = removed {
+                    let (watch, keys) = list.remove(removed.index(list.len()));
+                    index.remove(keys.watched(), watch);
+                }
+                index.by_range.check();
+                let mut found = index.watching(&key);
+                found.sort_unstable();
+                let expected = list.iter().filter(|(_, keys)| keys.contains(&key)).map(|(watch, _)| *watch);
+                prop_assert_eq!(found, expected.collect::<Vec<_>>(), "{:?} in {:?}", key, list);
+            }
+            for (watch, keys) in list {
+                index.remove(keys.watched(), watch);
+                index.by_range.check();
+            }
+            prop_assert!(index.is_empty() && index.by_key.is_empty() && index.by_range.check() == 0);
+        }
     }
 
     #[test]
-    fn a_range_is_recognized_as_a_prefix_by_its_bounds() {
-        assert_eq!(prefix(&KeyRange::new("ab", "ac")), Some(&b"ab"[..]));
-        assert_eq!(prefix(&KeyRange::new([0], [0])), Some(&b""[..]));
-        for (key, end) in [("ab", "ad"), ("ab", "b"), ("ab", ""), ("a", "\0"), ("b", "a")] {
-            assert_eq!(prefix(&KeyRange::new(key, end)), None, "{key:?} {end:?}");
+    fn a_key_is_compared_with_few_of_many_ranges() {
+        let mut index = WatchedKeys::default();
+        for watch in 0..10_000 {
+            index.insert((&KeyRange::new(format!("w/{watch:05}/"), format!("w/{watch:05}/m"))).into(), watch);
+        }
+        index.insert((&KeyRange::new("b", "y")).into(), 10_000);
+        for (key, watches) in [("a", 0), ("other", 1), ("w/04711/a", 2), ("w/04711/x", 1), ("w/09999/a", 2), ("z", 0)] {
+            let mut found = 0;
+            let compared = index.by_range.each_containing(key.as_bytes(), &mut |group| found += group.len());
+            assert!(found == watches && compared <= 60, "{key}: {found} watches in {compared} ranges");
         }
     }
 }

@@ -25,6 +25,7 @@ use raftctl_raft::{Rule, Rules};
 
 use crate::state_machine::{Change, ChangeRevisions, EtcdRevisions, HistoryLimits, KeyRange, KeyValueMap};
 
+mod intervals;
 mod keys;
 mod page;
 mod past;
@@ -496,8 +497,7 @@ impl Watchers {
                 continue;
             }
             let change = EtcdChange { revisions: self.etcd_revisions.of_change(&change), change };
-            let watching: Vec<WatchKey> = self.keys.watching(change.change.key()).collect();
-            for WatchKey { stream: id, watch } in watching {
+            for WatchKey { stream: id, watch } in self.keys.watching(change.change.key()) {
                 if self.stream(id).make_due(watch, &change) {
                     woken.insert(id);
                 }

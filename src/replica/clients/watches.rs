@@ -233,10 +233,10 @@ impl Watches {
     fn find<'a>(&self, changes: impl Iterator<Item = &'a Change>) -> Vec<Group<'a>> {
         let mut found = BTreeMap::new();
         for change in changes {
-            for watches in self.keys.groups_watching(change.key()) {
+            self.keys.each_group_watching(change.key(), |watches| {
                 let new = || Group { watches: watches.iter().copied().collect(), changes: Vec::new() };
                 found.entry(watches.first()).or_insert_with(new).changes.push(change);
-            }
+            });
         }
         found.into_values().collect()
     }
@@ -820,7 +820,7 @@ mod tests {
             watches.push(Time(5), Watch { client, request: 0, keys, after: Index(0), previous: false });
         }
         watches.forget(ClientId(1));
-        assert_eq!(watches.keys.watching(b"a").collect::<Vec<_>>(), [1]);
+        assert_eq!(watches.keys.watching(b"a"), [1]);
         assert_eq!((watches.len(), watches.key_bytes), (2, 2));
         watches.forget(ClientId(2));
         assert!(watches.by_end.is_empty() && watches.keys.is_empty() && watches.key_bytes == 0);
