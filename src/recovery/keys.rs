@@ -3,10 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use raftctl_admin::{REQUEST_TIMEOUT, errors, store_errors};
-use raftctl_client::{Aim, Client, DataRequest, Done, random_lease_id};
+use raftctl_client::{Aim, Client, Completion, DataRequest, Done, random_lease_id};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::{EarlierState, Target};
@@ -28,6 +28,9 @@ use crate::running_nodes::clock_ahead_ms;
 
 /// Number of times that keys are read and written again because other clients have written them in between.
 const ROUNDS_MAX: usize = 20;
+
+/// Number of leases that are requested at once, so that they share their commits.
+const GRANTS_AT_ONCE: usize = 1024;
 
 /// Name of the request in errors.
 const WHAT: &str = "the restore";
@@ -357,11 +360,15 @@ async fn changes<'a>(
     outcome: &mut Outcome,
     timeout: Duration,
 ) -> Result<Vec<PlannedWrite<'a>>, Failure> {
-    let mut changes = Vec::with_capacity(plan.len());
+    let (mut changes, mut new_leases) = (Vec::with_capacity(plan.len()), Vec::new());
     for key in plan {
         let lease = match key.action {
             Action::Put(LeasePlan::Existing(id) | LeasePlan::Kept(id)) => Some(id),
-            Action::Put(LeasePlan::New { left_ms }) => Some(grant(client, left_ms, timeout).await?),
+            Action::Put(LeasePlan::New { left_ms }) => {
+                let id = random_lease_id();
+                new_leases.push((id, left_ms));
+                Some(id)
+            }
             Action::Remove => None,
             _ => {
                 outcome.count(key);
@@ -370,19 +377,29 @@ async fn changes<'a>(
         };
         changes.push((key, lease));
     }
+    for leases in new_leases.chunks(GRANTS_AT_ONCE) {
+        grant(client, leases, timeout).await?;
+    }
     Ok(changes)
 }
 
-async fn grant(client: &mut Client, ttl_ms: u64, timeout: Duration) -> Result<LeaseId, Failure> {
-    let reply = client.send(&DataRequest::grant_lease(random_lease_id(), ttl_ms), timeout).await;
-    match reply
-        .map_err(|error| errors::failure(WHAT, &error))?
-        .result
-        .map_err(|why| store_errors::not_done(WHAT, why))?
-    {
-        Done::LeaseGranted { id, .. } => Ok(id),
-        _ => Err(errors::unexpected_answer(WHAT)),
+/// Grants leases with these ids and TTLs. Waits for all answers even after a failure, so that no call stays open.
+async fn grant(client: &mut Client, leases: &[(LeaseId, u64)], timeout: Duration) -> Result<(), Failure> {
+    let requests: Vec<DataRequest> = leases.iter().map(|(id, ttl_ms)| DataRequest::grant_lease(*id, *ttl_ms)).collect();
+    let deadline = Instant::now() + timeout;
+    client.submit((0..).zip(&requests).map(|(token, request)| request.to_call(token, deadline)));
+    let mut completions = Vec::with_capacity(requests.len());
+    while completions.len() < requests.len() {
+        client.completions(&mut completions).await;
     }
+    completions.into_iter().try_for_each(|Completion { token, result }| {
+        let reply = result.and_then(|reply| requests[token as usize].reply_kind().read(reply));
+        let reply = reply.map_err(|error| errors::failure(WHAT, &error))?;
+        match reply.result.map_err(|why| store_errors::not_done(WHAT, why))? {
+            Done::LeaseGranted { .. } => Ok(()),
+            _ => Err(errors::unexpected_answer(WHAT)),
+        }
+    })
 }
 
 /// Sends one transaction. A lease may have expired since the plan was made; its keys are then left out.

@@ -636,3 +636,25 @@ fn a_key_returns_with_a_lease_that_was_removed_before_its_deletion() {
     home.ok(&["submit", "delete", "k"]);
     assert!(home.ok(&["restore", "k", "--at", &moment, "--dry-run"]).stdout.contains("with a lease"));
 }
+
+#[test]
+fn keys_with_a_ttl_come_back_without_a_sync_for_each() {
+    const KEYS: usize = 1_500;
+    let home = Home::alone(&[]);
+    let file = home.0.path().join("keys");
+    fs::write(&file, (0..KEYS).map(|number| format!("put p/{number} v --ttl 1h\n")).collect::<String>()).unwrap();
+    home.ok(&["submit", "-f", text(&file)]);
+    let deleted = revision(&home.json(&["delete", "--prefix", "p/"]));
+    let syncs = || {
+        let page = home.ok(&["metrics", "n1"]).stdout;
+        let line = page.lines().find(|line| line.starts_with("raftctl_sync_duration_seconds_count"));
+        line.and_then(|line| line.rsplit(' ').next()?.parse::<usize>().ok()).expect("syncs are counted")
+    };
+    let before = syncs();
+    assert_eq!(home.json(&["restore", "--prefix", "p/", "--before", &deleted])["put"], KEYS);
+    let used = syncs() - before;
+    assert!(used < KEYS / 4, "{used} syncs");
+    let listed = home.json(&["leases", "list"]);
+    let leases = listed["leases"].as_array().expect("a list");
+    assert!(leases.len() == KEYS && leases.iter().all(|lease| lease["key_count"] == 1), "{:?}", leases.first());
+}
