@@ -7,13 +7,15 @@
 //! whose answer says that it changed nothing is placed as soon as it fits, because that rules out no order of the other
 //! calls.
 //!
+//! A step looks only at the calls that are under way, so a call that is never placed does not slow down later steps.
+//!
 //! The caller limits the search by steps or by time. A history that needs more is undecided.
 
 use std::collections::BTreeSet;
 
 use raftctl_kv::state_machine::Outcome;
 use raftctl_raft::Time;
-use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
+use xxhash_rust::xxh3::{xxh3_128, xxh3_128_with_seed};
 
 use super::model::{Action, ClientAnswer, Content, agrees, apply};
 
@@ -44,41 +46,71 @@ pub enum Verdict {
     Undecided,
 }
 
-/// Set of placed calls, as bits for those from `first` on. All before `first` are placed.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Placed {
-    first: usize,
-    bits: Vec<u64>,
+/// The calls that are not placed, as two circular lists in the order of their beginnings: those that have finished, and
+/// those that never have. Calls come back in the reverse order of their removal, so each still knows its neighbours.
+struct Unplaced {
+    /// For each call, and then for the heads of the two lists.
+    next: Vec<usize>,
+    previous: Vec<usize>,
+    /// XOR of the hashes of the placed calls (Zobrist hashing).
+    placed_hash: u128,
+    placed_count: usize,
 }
 
-impl Placed {
-    fn contains(&self, at: usize) -> bool {
-        at < self.first || {
-            let offset = at - self.first;
-            self.bits.get(offset / 64).is_some_and(|word| word >> (offset % 64) & 1 == 1)
+impl Unplaced {
+    fn of(calls: &[Call<'_>]) -> Unplaced {
+        let alone: Vec<usize> = (0..calls.len() + 2).collect();
+        let mut lists = Unplaced { next: alone.clone(), previous: alone, placed_hash: 0, placed_count: 0 };
+        for (at, call) in calls.iter().enumerate() {
+            let head = calls.len() + usize::from(call.finished.is_none());
+            (lists.previous[at], lists.next[at]) = (lists.previous[head], head);
+            lists.link(at);
         }
+        lists
     }
 
-    fn insert(&mut self, at: usize) {
-        let offset = at - self.first;
-        if self.bits.len() <= offset / 64 {
-            self.bits.resize(offset / 64 + 1, 0);
-        }
-        self.bits[offset / 64] |= 1 << (offset % 64);
-        while self.bits.first() == Some(&u64::MAX) {
-            self.bits.remove(0);
-            self.first += 64;
-        }
+    /// The first of the calls that have finished, and the first of the others. An empty list gives its head.
+    fn firsts(&self) -> (usize, usize) {
+        (self.next[self.next.len() - 2], self.next[self.next.len() - 1])
     }
+
+    /// The hash of the placed calls, with this call added or taken back.
+    fn hash_with(&self, at: usize) -> u128 {
+        self.placed_hash ^ xxh3_128_with_seed(&(at as u64).to_le_bytes(), 1)
+    }
+
+    fn remove(&mut self, at: usize) {
+        let (previous, next) = (self.previous[at], self.next[at]);
+        (self.next[previous], self.previous[next]) = (next, previous);
+        (self.placed_hash, self.placed_count) = (self.hash_with(at), self.placed_count + 1);
+    }
+
+    fn put_back(&mut self, at: usize) {
+        self.link(at);
+        (self.placed_hash, self.placed_count) = (self.hash_with(at), self.placed_count - 1);
+    }
+
+    fn link(&mut self, at: usize) {
+        let (previous, next) = (self.previous[at], self.next[at]);
+        (self.next[previous], self.previous[next]) = (at, at);
+    }
+}
+
+/// The calls that may come next, and that the search has not tried yet.
+struct Candidates {
+    /// Tried first, in the order of their ends.
+    finished: std::vec::IntoIter<usize>,
+    /// Position in the list of the calls that never finished. They are seldom needed, so they are not copied.
+    unfinished: Option<usize>,
+    /// Time at which the first call that is not placed has finished.
+    limit: Time,
 }
 
 /// A placed call, with the state to return to.
 struct HistoryStep {
-    before: Placed,
+    at: usize,
     content: Content,
-    /// The candidate to try next.
-    next: usize,
-    candidates: Vec<usize>,
+    candidates: Candidates,
 }
 
 /// Searches for an order that explains all answers, with at most `STEPS_MAX` steps.
@@ -92,9 +124,8 @@ pub fn check_while(calls: &[Call<'_>], value_bytes_max: u64, may_go_on: &mut dyn
     let mut order: Vec<usize> = (0..calls.len()).collect();
     order.sort_by_key(|at| calls[*at].invoked);
     let sorted: Vec<Call<'_>> = order.iter().map(|at| calls[*at]).collect();
-    let (seen, situation) = (BTreeSet::new(), Vec::new());
-    match (OrderSearch { calls: &sorted, value_bytes_max, seen, situation, steps: 0, furthest: (0, 0) }).run(may_go_on)
-    {
+    let (unplaced, seen) = (Unplaced::of(&sorted), BTreeSet::new());
+    match (OrderSearch { calls: &sorted, value_bytes_max, unplaced, seen, steps: 0, furthest: (0, 0) }).run(may_go_on) {
         Verdict::Impossible { at } => Verdict::Impossible { at: order[at] },
         verdict => verdict,
     }
@@ -104,10 +135,9 @@ struct OrderSearch<'a> {
     /// In the order of their beginnings.
     calls: &'a [Call<'a>],
     value_bytes_max: u64,
+    unplaced: Unplaced,
     /// Hashes of situations: which calls were placed, and the content they led to.
     seen: BTreeSet<u128>,
-    /// Buffer for the situation that is being hashed.
-    situation: Vec<u8>,
     steps: u64,
     /// The situation with the most calls placed: their number, and the call that blocked the search.
     furthest: (usize, usize),
@@ -115,41 +145,41 @@ struct OrderSearch<'a> {
 
 impl OrderSearch<'_> {
     fn run(&mut self, may_go_on: &mut dyn FnMut(u64) -> bool) -> Verdict {
-        let mut placed = Placed { first: 0, bits: Vec::new() };
         let mut content: Content = None;
-        let mut count = 0;
         let mut stack: Vec<HistoryStep> = Vec::new();
-        let Some(mut candidates) = self.candidates(&placed, count, &content) else { return Verdict::Linearizable };
-        let mut next = 0;
+        let Some(mut candidates) = self.candidates(&content) else { return Verdict::Linearizable };
         loop {
-            let Some(at) = candidates.get(next).copied() else {
+            let Some(at) = self.next_of(&mut candidates) else {
                 // No call fits here, so the last one is taken back.
                 let Some(step) = stack.pop() else { return Verdict::Impossible { at: self.furthest.1 } };
-                (placed, content, candidates, next) = (step.before, step.content, step.candidates, step.next);
-                count -= 1;
+                self.unplaced.put_back(step.at);
+                (content, candidates) = (step.content, step.candidates);
                 continue;
             };
-            next += 1;
             self.steps += 1;
             if !may_go_on(self.steps) {
                 return Verdict::Undecided;
             }
             let Some(after) = self.place(at, &content) else { continue };
-            let mut with = placed.clone();
-            with.insert(at);
-            if !self.is_new(&with, &after) {
+            if !self.is_new(at, &after) {
                 continue;
             }
-            let before = core::mem::replace(&mut placed, with);
-            let step = HistoryStep { before, content: core::mem::replace(&mut content, after), next, candidates };
-            stack.push(step);
-            count += 1;
-            match self.candidates(&placed, count, &content) {
+            self.unplaced.remove(at);
+            stack.push(HistoryStep { at, content: core::mem::replace(&mut content, after), candidates });
+            match self.candidates(&content) {
                 None => return Verdict::Linearizable,
                 Some(found) => candidates = found,
             }
-            next = 0;
         }
+    }
+
+    fn next_of(&self, candidates: &mut Candidates) -> Option<usize> {
+        candidates.finished.next().or_else(|| {
+            let has_begun = |at: &usize| self.calls.get(*at).is_some_and(|call| call.invoked <= candidates.limit);
+            let at = candidates.unfinished.filter(has_begun)?;
+            candidates.unfinished = Some(self.unplaced.next[at]);
+            Some(at)
+        })
     }
 
     /// The content after the call, if the model gives the answer that the client got.
@@ -159,44 +189,39 @@ impl OrderSearch<'_> {
         call.heard.is_none_or(|heard| agrees(content, &expected, heard)).then_some(after)
     }
 
-    /// Whether the search has not explored this situation yet, as far as it remembers.
-    fn is_new(&mut self, placed: &Placed, content: &Content) -> bool {
-        self.situation.clear();
-        let words = [placed.first as u64, hash_of(content)].into_iter().chain(placed.bits.iter().copied());
-        self.situation.extend(words.flat_map(u64::to_le_bytes));
-        let hash = xxh3_128(&self.situation);
+    /// Whether the search has not explored the situation after this call yet, as far as it remembers.
+    fn is_new(&mut self, at: usize, content: &Content) -> bool {
+        let hash = self.unplaced.hash_with(at) ^ content.as_deref().map_or(0, xxh3_128);
         match self.seen.len() < SITUATIONS_MAX {
             true => self.seen.insert(hash),
             false => !self.seen.contains(&hash),
         }
     }
 
-    /// The calls that may come next, answered ones first. None if every answered call is placed.
-    fn candidates(&mut self, placed: &Placed, count: usize, content: &Content) -> Option<Vec<usize>> {
-        let open = (placed.first..self.calls.len()).filter(|at| !placed.contains(*at));
+    /// The calls that may come next. None if every call that has finished is placed.
+    fn candidates(&mut self, content: &Content) -> Option<Candidates> {
+        let (mut at, unfinished) = self.unplaced.firsts();
         let mut first_to_finish: Option<(Time, usize)> = None;
         let mut found = Vec::new();
-        for at in open {
-            let call = &self.calls[at];
-            if first_to_finish.is_some_and(|(finished, _)| call.invoked > finished) {
-                break;
-            }
-            if let Some(finished) = call.finished
-                && first_to_finish.is_none_or(|(first, _)| finished < first)
-            {
+        while let Some(&Call { invoked, finished: Some(finished), .. }) = self.calls.get(at)
+            && first_to_finish.is_none_or(|(first, _)| invoked <= first)
+        {
+            if first_to_finish.is_none_or(|(first, _)| finished < first) {
                 first_to_finish = Some((finished, at));
             }
             found.push(at);
+            at = self.unplaced.next[at];
         }
         let (limit, in_the_way) = first_to_finish?;
-        if count >= self.furthest.0 {
-            self.furthest = (count, in_the_way);
+        if self.unplaced.placed_count >= self.furthest.0 {
+            self.furthest = (self.unplaced.placed_count, in_the_way);
         }
         found.retain(|at| self.calls[*at].invoked <= limit);
-        found.sort_by_key(|at| self.calls[*at].finished.unwrap_or(Time(u64::MAX)));
+        found.sort_by_key(|at| self.calls[*at].finished);
         let changes_nothing = |at: &usize| self.calls[*at].heard.is_some_and(has_no_effect);
         let at_once = found.iter().copied().find(|at| changes_nothing(at) && self.place(*at, content).is_some());
-        Some(at_once.map_or(found, |at| vec![at]))
+        let (finished, unfinished) = at_once.map_or((found, Some(unfinished)), |at| (vec![at], None));
+        Some(Candidates { finished: finished.into_iter(), unfinished, limit })
     }
 }
 
@@ -211,15 +236,12 @@ pub fn has_no_effect(heard: &ClientAnswer) -> bool {
     }
 }
 
-fn hash_of(content: &Content) -> u64 {
-    content.as_ref().map_or(0, |bytes| xxh3_64(bytes) | 1)
-}
-
 #[cfg(test)]
 mod tests {
     use raftctl_kv::state_machine::{Current, Expect, Operation};
 
     use super::super::model::UNREPORTED;
+    use super::super::rng::SeededRng;
     use super::*;
 
     const LIMIT: u64 = 1_000;
@@ -321,6 +343,73 @@ mod tests {
         });
         assert_eq!((gave_up, last), (Verdict::Undecided, 100));
         assert_eq!(check_while(&story.calls(), LIMIT, &mut |_| true), Verdict::Linearizable);
+    }
+
+    /// Whether some order of the `open` calls explains all answers, by the definition and without any shortcut.
+    fn has_order(open: &[Call<'_>], content: &Content) -> bool {
+        let fits_first = |at: usize| {
+            let mut rest = open.to_vec();
+            let call = rest.remove(at);
+            let (after, expected) = apply(content, call.action, LIMIT);
+            rest.iter().all(|other| other.finished.is_none_or(|finished| call.invoked <= finished))
+                && call.heard.is_none_or(|heard| agrees(content, &expected, heard))
+                && has_order(&rest, &after)
+        };
+        open.iter().all(|call| call.finished.is_none()) || (0..open.len()).any(fits_first)
+    }
+
+    /// Calls that took effect one after another, with wide spans around those moments. Some have no answer, and some
+    /// have no effect despite their answer.
+    fn random_story(rng: &mut SeededRng) -> Story {
+        let (mut content, mut story) = (None, Story(Vec::new()));
+        for moment in 5..5 + rng.between(1, 8) {
+            let [value, wanted] = [(); 2].map(|()| rng.below(3).to_string().into_bytes());
+            let action = match rng.below(8) {
+                0 | 1 => Action::Write(Operation::Put { value }),
+                2 => Action::Write(Operation::Delete),
+                3 => Action::Write(Operation::Append { value }),
+                4 => Action::Write(Operation::Incr { by: 1 }),
+                5 => Action::Write(Operation::Cas { expect: Expect::Value(wanted), value }),
+                _ => Action::Read,
+            };
+            let (after, mut heard) = apply(&content, &action, LIMIT);
+            if let ClientAnswer::Written(Outcome::ConditionFailed { current }) = &mut heard {
+                *current = Some(UNREPORTED);
+            }
+            if rng.below(3) > 0 {
+                content = after;
+            }
+            let finished = (rng.below(4) > 0).then(|| moment + rng.below(3));
+            story.0.push((moment - rng.below(3), finished, action, finished.map(|_| heard)));
+        }
+        rng.shuffle(&mut story.0);
+        story
+    }
+
+    #[test]
+    fn verdicts_are_those_of_trying_every_order() {
+        let mut impossible = 0;
+        for seed in 0..5_000 {
+            let story = random_story(&mut SeededRng::new(seed));
+            match (story.verdict(), has_order(&story.calls(), &None)) {
+                (Verdict::Linearizable, true) => {}
+                (Verdict::Impossible { at }, false) if story.0[at].1.is_some() => impossible += 1,
+                (verdict, _) => panic!("seed {seed}: {verdict:?} for {:?}", story.0),
+            }
+        }
+        assert!((250..4_750).contains(&impossible), "both verdicts are common: {impossible}");
+    }
+
+    #[test]
+    fn writes_that_never_took_effect_are_no_part_of_later_steps() {
+        let mut story = Story((0..1_000).map(|number| put(&format!("lost {number}"), 0, None)).collect());
+        story.0.extend((1..=50_000).map(|number| put("kept", number * 10, Some(number * 10 + 5))));
+        let calls = story.calls();
+        let (unplaced, seen) = (Unplaced::of(&calls), BTreeSet::new());
+        let mut search =
+            OrderSearch { calls: &calls, value_bytes_max: LIMIT, unplaced, seen, steps: 0, furthest: (0, 0) };
+        assert_eq!(search.candidates(&None).map(|found| found.finished.len()), Some(1));
+        assert_eq!((search.run(&mut |_| true), search.steps), (Verdict::Linearizable, 50_000));
     }
 
     #[test]
