@@ -147,6 +147,24 @@ impl Core {
         }
     }
 
+    /// The caller has started this node, or has connected it with a peer. A sole voter has no leader to wait for, so it
+    /// campaigns with its next tick (R147).
+    ///
+    /// A learner may know that its directory is an outdated copy (R116), and a successor of its cluster may answer at
+    /// a learner's address. So it keeps its election timeout until `has_met` holds for each of them. It also keeps a
+    /// promise, because a leader that has just left may still have a lease (R21). A restricted [`Candidacy`] holds it
+    /// back as it does any voter.
+    pub fn hurry_sole_voter(&mut self, now: Time, has_met: impl Fn(NodeId) -> bool) {
+        let config = self.membership.config();
+        let is_sole_voter = config.voters == [self.id] && !config.is_joint();
+        let has_met_all = config.members.iter().all(|member| member.id == self.id || has_met(member.id));
+        let is_waiting = self.role.is_follower() && self.leader().is_none() && self.fault().is_none();
+        if is_sole_voter && has_met_all && is_waiting && !self.is_bound_by_promise(now) {
+            self.timeout = self.timeout.min(now.since(self.timer_started));
+            self.check();
+        }
+    }
+
     /// Time at which this node campaigns; none while it may not. A node whose disk has not answered for an election
     /// timeout does not campaign either: as leader it would have to step down at once (R59).
     pub(super) fn election_deadline(&self) -> Option<Time> {

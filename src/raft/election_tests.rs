@@ -58,6 +58,43 @@ fn the_voters_of_a_new_cluster_take_turns_at_once() {
     }
 }
 
+/// R147
+#[test]
+fn a_sole_voter_campaigns_at_once_unless_something_may_speak_against_it() {
+    let restarted = |members, voters: &[u64], outgoing: &[u64], lease_reads| {
+        let options = Options { lease_reads, ..Options::default() };
+        let mut core = node(members, &[2], HardState { term: Term(2), vote: Some(NodeId(1)) }, options);
+        let mut config = Config::clone(core.config());
+        [config.voters, config.outgoing] = [voters, outgoing].map(|ids| ids.iter().copied().map(NodeId).collect());
+        core.membership.replaced(Index(1), Arc::new(config));
+        core
+    };
+    let campaigns = |core: &mut Core, met: &[u64]| {
+        core.hurry_sole_voter(NOW, |id| met.contains(&id.0));
+        core.tick(NOW);
+        core.role() == Role::Candidate
+    };
+    assert!(campaigns(&mut restarted(1, &[1], &[], false), &[]));
+    assert!(!campaigns(&mut restarted(1, &[1], &[], true), &[]), "a leader that has left may have a lease");
+    assert!(!campaigns(&mut restarted(2, &[1, 2], &[], false), &[2]));
+    assert!(!campaigns(&mut restarted(2, &[1], &[1, 2], false), &[2]));
+    assert!(!campaigns(&mut restarted(2, &[2], &[], false), &[2]));
+
+    let mut with_learners = restarted(3, &[1], &[], false);
+    assert!(!campaigns(&mut with_learners, &[2]), "the other learner may know a newer start");
+    assert!(with_learners.next_deadline().is_some_and(|due| due < NOW + TIMEOUT * 2), "it may also be down");
+    assert!(campaigns(&mut with_learners, &[2, 3]));
+    assert!(campaigns(&mut with_learners, &[2, 3]) && with_learners.term() == Term(3), "it campaigns once");
+
+    let mut with_archive = restarted(1, &[1], &[], false);
+    for candidacy in [Candidacy::Postponed, Candidacy::Behind] {
+        with_archive.set_candidacy(NOW, candidacy);
+        assert!(!campaigns(&mut with_archive, &[]), "{candidacy:?}");
+    }
+    with_archive.set_candidacy(NOW, Candidacy::Allowed);
+    assert_eq!(with_archive.next_deadline(), Some(NOW));
+}
+
 /// R149: otherwise node 1 would be in a later term, or have voted for itself, whenever the candidate asks.
 #[test]
 fn a_voter_lets_a_better_candidate_ask_again() {

@@ -25,6 +25,7 @@ impl Members {
         if before.is_some_and(|before| before.current() != current) {
             core.peer_restarted(now, node);
         }
+        core.hurry_sole_voter(now, |member| self.starts.known.contains_key(&member));
         if self.starts.known.len() > 2 * MEMBERS_MAX {
             let config = core.config();
             self.starts.known.retain(|id, _| config.is_member(*id));

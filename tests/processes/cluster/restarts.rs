@@ -228,6 +228,19 @@ fn a_start_succeeds_if_another_command_stops_the_node_at_once() {
 }
 
 #[test]
+fn a_sole_voter_leads_again_without_an_election_timeout() {
+    for nodes in ["1", "[{name: n1}, {name: n2, role: learner}]"] {
+        let home = Home::new();
+        let file = home.0.path().join("demo.yaml");
+        fs::write(&file, format!("{{cluster: demo, nodes: {nodes}, raft: {{election_timeout: 60s}}}}")).unwrap();
+        home.ok(&["cluster", "up", "-d", file.to_str().expect("temporary paths are UTF-8")]);
+        home.ok(&["cluster", "kill", "n1"]);
+        home.ok(&["cluster", "start", "n1"]);
+        home.ok(&["put", "colour", "green", "--timeout", "30s"]);
+    }
+}
+
+#[test]
 fn several_people_restart_a_node_and_nobody_stops_what_another_one_has_started() {
     let home = Home::up(&[]);
     thread::scope(|scope| {
