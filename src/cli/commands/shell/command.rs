@@ -3,6 +3,7 @@
 //! The first word decides: the words of `submit` and of the reads have the same meaning and flags as after `raftctl`;
 //! words that begin with a backslash are about the shell. This module runs nothing.
 
+use std::cell::RefCell;
 use std::ffi::OsString;
 
 use clap::error::ErrorKind;
@@ -128,6 +129,11 @@ const GUESSES: &[(&str, &str)] = &[
     ("multi", "txn"),
 ];
 
+thread_local! {
+    /// The parser of `definition`, and its default consistency. Creating it takes longer than to run a line.
+    static PARSER: RefCell<(clap::Command, Option<Consistency>)> = RefCell::new((definition(), None));
+}
+
 /// Parses the line.
 ///
 /// # Errors
@@ -151,7 +157,7 @@ pub(super) fn parse(line: &[u8], defaults: &Defaults) -> Result<ShellCommand, Fa
     if is_meta {
         return meta(first, arguments);
     }
-    if !verbs().contains(first) {
+    if PARSER.with_borrow(|(parser, _)| parser.get_subcommands().all(|verb| verb.get_name() != first)) {
         return Err(unknown(first));
     }
     if texts == ["txn"] {
@@ -184,15 +190,24 @@ pub(super) fn definition() -> clap::Command {
     root
 }
 
+/// The parser in which reads have this consistency by default.
+fn parser_for(consistency: Consistency) -> clap::Command {
+    ["get", "scan", "watch"].into_iter().fold(definition(), |parser, name| {
+        parser.mut_subcommand(name, |one| {
+            one.mut_arg("consistency", |arg| arg.default_value(arguments::consistency_word(consistency)))
+        })
+    })
+}
+
 fn verb(first: &str, words: Vec<OsString>, defaults: &Defaults) -> Result<ShellCommand, Failure> {
     let arguments: Vec<String> = words.iter().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
-    let mut parser = definition();
-    for name in ["get", "scan", "watch"] {
-        parser = parser.mut_subcommand(name, |one| {
-            one.mut_arg("consistency", |arg| arg.default_value(arguments::consistency_word(defaults.consistency)))
-        });
-    }
-    let parsed = parser.try_get_matches_from(words).and_then(|matches| Verb::from_arg_matches(&matches));
+    let matches = PARSER.with_borrow_mut(|(parser, consistency)| {
+        if consistency.replace(defaults.consistency) != Some(defaults.consistency) {
+            *parser = parser_for(defaults.consistency);
+        }
+        parser.try_get_matches_from_mut(words)
+    });
+    let parsed = matches.and_then(|matches| Verb::from_arg_matches(&matches));
     let verb = match parsed {
         Ok(verb) => verb,
         Err(error) => match error.kind() {
@@ -372,6 +387,8 @@ mod tests {
 
     #[test]
     fn reads_follow_the_settings_unless_they_say_otherwise() {
+        // The parser of this line is kept, and has another default.
+        command("get k");
         let defaults = Defaults { consistency: Consistency::Stale, node: Some("n2".to_owned()) };
         let reading = |line: &str| match parse(line.as_bytes(), &defaults).unwrap() {
             ShellCommand::Read(reading) => {
