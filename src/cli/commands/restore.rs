@@ -30,6 +30,7 @@ use crate::connection::remote;
 use crate::processes::interrupt::Interrupt;
 use crate::targets::selection;
 use crate::terminal::confirm::confirm;
+use crate::terminal::documents::LazyList;
 use crate::terminal::output::{object, printable};
 
 /// Restore keys to an earlier state, for example after an accidental deletion
@@ -325,7 +326,7 @@ fn preview(context: &Context, arguments: &Args, plan: &[KeyPlan], as_of: AsOf) -
             let (then, now, keeps_lease) = (value(&one.then), value(&one.now), keeps_lease(one));
             object! { key: text(one.key()), step: name(one).0, then, now, keeps_lease }
         };
-        let items: Vec<_> = plan.iter().map(item).collect();
+        let items = LazyList(|| plan.iter().map(item));
         let AsOf { complete_until, position: as_of, warnings } = as_of;
         printer.document(
             "raftctl.restore-plan/v1",

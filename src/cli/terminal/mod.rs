@@ -4,6 +4,7 @@ pub(crate) mod advised;
 pub(crate) mod bars;
 pub(crate) mod confirm;
 pub(crate) mod context;
+pub(crate) mod documents;
 pub(crate) mod generated_files;
 pub(crate) mod lines;
 pub mod output;

@@ -29,8 +29,8 @@ use raftctl_system::terminal::is_reader_gone;
 
 use crate::terminal::advised;
 use crate::terminal::bars::without_bars;
+use crate::terminal::documents::{Syntax, write_document};
 use crate::terminal::lines::Lines;
-use crate::text::yaml::to_yaml;
 
 /// Number of bytes of stdout that are buffered.
 const OUTPUT_BUFFER_BYTES: usize = 64 * 1024;
@@ -175,17 +175,28 @@ impl Printer {
 
     /// Prints a table in its full width. On a terminal that is too narrow, parts of it are placed below each other.
     pub fn table(&self, table: &Table) -> Result<(), Failure> {
-        let text = match self.stdout_is_terminal.then(terminal_width).flatten() {
-            Some(width) => table.render_within(width),
-            None => table.render(),
-        };
-        self.text(&text)
+        self.print_rows(&table.as_rows())
+    }
+
+    /// As `table`, for more rows than should be in memory. `rows` is called several times, first to measure the columns.
+    pub fn long_table<'a, R: Iterator<Item = Vec<Cell>> + 'a>(
+        &self,
+        headings: &[&'static str],
+        rows: impl Fn() -> R + 'a,
+    ) -> Result<(), Failure> {
+        let columns = Table::new(headings).columns;
+        self.print_rows(&Rows::new(columns, Box::new(move || Box::new(rows().map(Cow::Owned)))))
+    }
+
+    fn print_rows(&self, rows: &Rows<'_>) -> Result<(), Failure> {
+        rows.print(self.stdout_is_terminal.then(terminal_width).flatten(), &mut |line| self.text(line))
     }
 
     /// Whether it fits the terminal in one piece. Other output, as through `watch` or `kubectl exec`, has the usual width.
     pub fn fits(&self, table: &Table) -> bool {
         let room = self.stdout_is_terminal.then(terminal_width).flatten();
-        room.map_or(table.width_with(COLUMN_GAP) <= USUAL_WIDTH, |room| table.width_with(COLUMN_GAP_NARROW) <= room)
+        let rows = table.as_rows();
+        room.map_or(rows.width_with(COLUMN_GAP) <= USUAL_WIDTH, |room| rows.width_with(COLUMN_GAP_NARROW) <= room)
     }
 
     /// Prints one line of data that ends with a text. On a terminal that is too narrow for both, the text continues
@@ -209,27 +220,14 @@ impl Printer {
         if self.is_stream {
             return self.item(schema, value);
         }
-        let tagged = Tagged { schema, value };
-        let text = match self.format {
-            OutputFormat::Yaml => to_yaml(&tagged),
-            OutputFormat::Json | OutputFormat::Table | OutputFormat::Csv => {
-                in_one_line(serde_json::to_string_pretty(&tagged).expect("documents are plain data")).into_owned()
-                    + "\n"
-            }
-        };
-        self.bytes(text.as_bytes())
+        let syntax = if self.format == OutputFormat::Yaml { Syntax::Yaml } else { Syntax::IndentedJson };
+        Ok(write_document(&mut *self.lock(), syntax, &Tagged { schema, value })?)
     }
 
     /// Prints one of many documents: a JSON line, or a YAML document after `---`.
     pub fn item(&self, schema: &'static str, value: &dyn erased_serde::Serialize) -> Result<(), Failure> {
-        let tagged = Tagged { schema, value };
-        let text = match self.format {
-            OutputFormat::Yaml => format!("---\n{}", to_yaml(&tagged)),
-            OutputFormat::Json | OutputFormat::Table | OutputFormat::Csv => {
-                in_one_line(serde_json::to_string(&tagged).expect("items are plain data")).into_owned() + "\n"
-            }
-        };
-        self.bytes(text.as_bytes())
+        let syntax = if self.format == OutputFormat::Yaml { Syntax::YamlInStream } else { Syntax::JsonLine };
+        Ok(write_document(&mut *self.lock(), syntax, &Tagged { schema, value })?)
     }
 
     pub fn flush(&self) -> Result<(), Failure> {
@@ -453,25 +451,71 @@ impl Table {
     }
 
     pub fn render(&self) -> String {
-        self.render_with(COLUMN_GAP)
+        self.render_for(None)
     }
 
-    /// The table for a terminal of this width. Long texts are wrapped, and columns that still do not fit follow in
-    /// further tables below, each with the first column repeated.
-    pub fn render_within(&self, room: usize) -> String {
-        match [COLUMN_GAP, COLUMN_GAP_NARROW].into_iter().find(|gap| self.width_with(*gap) <= room) {
-            Some(gap) => self.render_with(gap),
-            None => self.parts(self.widths(), room).iter().map(Table::render).collect::<Vec<_>>().join("\n"),
+    fn render_for(&self, room: Option<usize>) -> String {
+        let mut text = String::new();
+        let printed = self.as_rows().print(room, &mut |line| {
+            text.push_str(line);
+            Ok(())
+        });
+        printed.map(|()| text).expect("a string takes every line")
+    }
+
+    fn as_rows(&self) -> Rows<'_> {
+        Rows::new(self.columns.clone(), Box::new(|| Box::new(self.rows.iter().map(|row| Cow::Borrowed(&row[..])))))
+    }
+}
+
+/// Gives all rows of a table, each time that it is called.
+type RowSource<'a> = Box<dyn Fn() -> Box<dyn Iterator<Item = Cow<'a, [Cell]>> + 'a> + 'a>;
+
+/// Takes the lines of a table.
+type LineSink<'a> = &'a mut dyn FnMut(&str) -> Result<(), Failure>;
+
+/// A measured table, of which only one row is in memory at a time.
+struct Rows<'a> {
+    columns: Vec<Column>,
+    widths: Vec<usize>,
+    source: RowSource<'a>,
+}
+
+impl<'a> Rows<'a> {
+    fn new(columns: Vec<Column>, source: RowSource<'a>) -> Rows<'a> {
+        let mut widths: Vec<usize> = columns.iter().map(|column| column.heading.width()).collect();
+        for row in source() {
+            for (position, cell) in row.iter().enumerate() {
+                widths[position] = widths[position].max(cell.text.width());
+            }
         }
+        Rows { columns, widths, source }
+    }
+
+    /// `room` is the width of a terminal. There long texts are wrapped, and columns that still do not fit follow in
+    /// further tables below, each with the first column repeated.
+    fn print(&self, room: Option<usize>, out: LineSink<'_>) -> Result<(), Failure> {
+        let Some(room) = room else { return self.print_with(COLUMN_GAP, out) };
+        if let Some(gap) = [COLUMN_GAP, COLUMN_GAP_NARROW].into_iter().find(|gap| self.width_with(*gap) <= room) {
+            return self.print_with(gap, out);
+        }
+        let (parts, widths) = self.parts(room);
+        for (number, part) in parts.iter().enumerate() {
+            if number > 0 {
+                out("\n")?;
+            }
+            self.wrapped_to(&widths, part).print_with(COLUMN_GAP, out)?;
+        }
+        Ok(())
     }
 
     fn width_with(&self, gap: usize) -> usize {
-        self.widths().iter().sum::<usize>() + gap * self.columns.len().saturating_sub(1)
+        self.widths.iter().sum::<usize>() + gap * self.columns.len().saturating_sub(1)
     }
 
-    /// Splits the table into tables that fit `room`, each with the first column.
-    fn parts(&self, mut widths: Vec<usize>, room: usize) -> Vec<Table> {
-        let mut parts = vec![vec![0]];
+    /// Splits the columns into parts that fit `room`, each with the first column. Also returns their new widths.
+    fn parts(&self, room: usize) -> (Vec<Vec<usize>>, Vec<usize>) {
+        let (mut parts, mut widths) = (vec![vec![0]], self.widths.clone());
         widths[0] = self.narrowed(0, widths[0], room / 2);
         for column in 1..self.columns.len() {
             let part = parts.last_mut().expect("there is a part");
@@ -485,7 +529,7 @@ impl Table {
                 parts.push(vec![0, column]);
             }
         }
-        parts.iter().map(|part| self.wrapped_to(&widths, part)).collect()
+        (parts, widths)
     }
 
     /// The width of a column that may use at most `room`. Numbers are not wrapped, and texts keep `WRAPPED_WIDTH_MIN`
@@ -496,54 +540,45 @@ impl Table {
 
     /// Whether a column can be wrapped to this width without breaking a word.
     fn can_wrap_to(&self, column: usize, room: usize) -> bool {
-        let words = || self.rows.iter().flat_map(|row| row[column].text.split(' '));
-        room >= WRAPPED_WIDTH_MIN && !self.columns[column].is_right_aligned && words().all(|word| word.width() <= room)
+        let words_fit = |row: Cow<'_, [Cell]>| row[column].text.split(' ').all(|word| word.width() <= room);
+        room >= WRAPPED_WIDTH_MIN && !self.columns[column].is_right_aligned && (self.source)().all(words_fit)
     }
 
     /// Some of the columns. A text that is wider than its column continues below itself.
-    fn wrapped_to(&self, widths: &[usize], columns: &[usize]) -> Table {
-        let mut table =
-            Table { columns: columns.iter().map(|at| self.columns[*at].clone()).collect(), rows: Vec::new() };
-        for row in &self.rows {
+    fn wrapped_to<'b>(&'b self, widths: &'b [usize], columns: &'b [usize]) -> Rows<'b> {
+        let lines_of = move |row: Cow<'a, [Cell]>| {
             let cells: Vec<Vec<String>> = columns.iter().map(|at| wrapped(&row[*at].text, widths[*at])).collect();
-            for line in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
+            (0..cells.iter().map(Vec::len).max().unwrap_or(0)).map(move |line| {
                 let text = |lines: &Vec<String>| lines.get(line).cloned().unwrap_or_default();
                 let styles = columns.iter().map(|at| row[*at].style);
-                table.rows.push(cells.iter().map(text).zip(styles).map(|(text, style)| Cell { text, style }).collect());
-            }
-        }
-        table
+                Cow::Owned(cells.iter().map(text).zip(styles).map(|(text, style)| Cell { text, style }).collect())
+            })
+        };
+        let columns = columns.iter().map(|at| self.columns[*at].clone()).collect();
+        Rows::new(columns, Box::new(move || Box::new((self.source)().flat_map(lines_of))))
     }
 
-    fn widths(&self) -> Vec<usize> {
-        let mut widths: Vec<usize> = self.columns.iter().map(|column| column.heading.width()).collect();
-        for row in &self.rows {
-            for (position, cell) in row.iter().enumerate() {
-                widths[position] = widths[position].max(cell.text.width());
-            }
+    fn print_with(&self, gap: usize, out: LineSink<'_>) -> Result<(), Failure> {
+        let bold = Style::new().bold();
+        let headings = self.columns.iter().map(|column| Cell::styled(column.heading, bold)).collect();
+        let mut line = String::new();
+        for row in std::iter::once(headings).chain((self.source)()) {
+            line.clear();
+            self.render_row(&row, gap, &mut line);
+            out(&line)?;
         }
-        widths
+        Ok(())
     }
 
-    fn render_with(&self, gap: usize) -> String {
-        let (widths, bold) = (self.widths(), Style::new().bold());
-        let headings: Vec<Cell> = self.columns.iter().map(|column| Cell::styled(column.heading, bold)).collect();
-        let mut out = String::new();
-        for row in std::iter::once(&headings).chain(&self.rows) {
-            self.render_row(row, &widths, gap, &mut out);
-        }
-        out
-    }
-
-    fn render_row(&self, row: &[Cell], widths: &[usize], gap: usize, out: &mut String) {
+    fn render_row(&self, row: &[Cell], gap: usize, out: &mut String) {
         use std::fmt::Write as _;
         for (at, cell) in row.iter().enumerate() {
             let is_last = at + 1 == row.len();
-            let padding = " ".repeat(widths[at].saturating_sub(cell.text.width()));
+            let padding = || " ".repeat(self.widths[at].saturating_sub(cell.text.width()));
             let (left, right) = match (self.columns[at].is_right_aligned, is_last) {
-                (true, _) => (padding.as_str(), ""),
-                (false, true) => ("", ""),
-                (false, false) => ("", padding.as_str()),
+                (true, _) => (padding(), String::new()),
+                (false, true) => (String::new(), String::new()),
+                (false, false) => (String::new(), padding()),
             };
             let style = cell.style;
             let _ = write!(out, "{left}{style}{}{style:#}{right}", cell.text);
@@ -625,7 +660,7 @@ mod tests {
     fn a_table_fits_a_narrow_terminal() {
         let mut table = Table::new(&["NODE", "STATE", ">TERM", "ADDRESS"]);
         table.row(["n1".into(), "leader".into(), "2".into(), "127.0.0.1:7101".into()]);
-        let within = |room: usize| anstream::adapter::strip_str(&table.render_within(room)).to_string();
+        let within = |room: usize| anstream::adapter::strip_str(&table.render_for(Some(room))).to_string();
         assert_eq!(within(34), table_text(&table));
         assert_eq!(within(31), "NODE STATE  TERM ADDRESS\nn1   leader    2 127.0.0.1:7101\n");
         let parts = "NODE  STATE   TERM\nn1    leader     2\n\nNODE  ADDRESS\nn1    127.0.0.1:7101\n";
@@ -633,7 +668,7 @@ mod tests {
 
         let mut texts = Table::new(&["CODE", "MEANING"]);
         texts.row(["E1".into(), "a sentence that is much longer than the terminal".into()]);
-        let folded = anstream::adapter::strip_str(&texts.render_within(30)).to_string();
+        let folded = anstream::adapter::strip_str(&texts.render_for(Some(30))).to_string();
         assert_eq!(folded, "CODE  MEANING\nE1    a sentence that is much\n      longer than the terminal\n");
     }
 
@@ -641,7 +676,7 @@ mod tests {
     fn long_texts_are_wrapped_next_to_the_columns_that_fit() {
         let mut table = Table::new(&["CHECK", "STATE", "FOUND", ">LAG"]);
         table.row(["disk".into(), "ok".into(), "there is room for many more entries".into(), "7".into()]);
-        let text = anstream::adapter::strip_str(&table.render_within(40)).to_string();
+        let text = anstream::adapter::strip_str(&table.render_for(Some(40))).to_string();
         let wanted = "\
 CHECK  STATE  FOUND
 disk   ok     there is room for many
@@ -675,7 +710,7 @@ ab          1  x
     fn keys_and_values_without_blanks_fit_60_columns() {
         let mut table = Table::new(&["KEY", ">REVISION", "VALUE"]);
         table.row(["k".repeat(35).into(), "12".into(), "値段".repeat(12).into()]);
-        let text = anstream::adapter::strip_str(&table.render_within(60)).to_string();
+        let text = anstream::adapter::strip_str(&table.render_for(Some(60))).to_string();
         let wanted = format!(
             "KEY                             REVISION\n{key}        12\nkkkkk                                   \n\n\
              KEY                             VALUE\n{key}  {value}\nkkkkk                           {rest}\n",
@@ -719,6 +754,8 @@ ab          1  x
         let tagged = Tagged { schema: "raftctl.thing/v1", value: &Thing { revision: u64::MAX, leader: None } };
         let json = serde_json::to_string(&tagged).unwrap();
         assert_eq!(json, "{\"schema\":\"raftctl.thing/v1\",\"revision\":18446744073709551615,\"leader\":null}");
-        assert_eq!(to_yaml(&tagged), "schema: raftctl.thing/v1\nrevision: 18446744073709551615\nleader: null\n");
+        let mut yaml = Vec::new();
+        write_document(&mut yaml, Syntax::Yaml, &tagged).unwrap();
+        assert_eq!(yaml, b"schema: raftctl.thing/v1\nrevision: 18446744073709551615\nleader: null\n");
     }
 }

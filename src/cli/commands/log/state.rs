@@ -25,9 +25,10 @@ use super::{answers, preview};
 use crate::Context;
 use crate::base::facts;
 use crate::connection::earlier_state::moment;
-use crate::terminal::output::{Cell, Table, object, printable};
+use crate::terminal::documents::LazyList;
+use crate::terminal::output::{Cell, object, printable};
 use crate::terminal::progress::{Progress, with_spinner};
-use crate::terminal::values::{self, ItemView};
+use crate::terminal::values::{ItemView, Items};
 use crate::text::words::counted;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -70,7 +71,7 @@ pub struct Args {
 
 /// `raftctl.log-state/v1`
 #[derive(Serialize)]
-struct State {
+struct State<'a> {
     node: Option<String>,
     path: String,
     at: u64,
@@ -83,7 +84,7 @@ struct State {
     committed: Certainty,
     /// Number of keys in the whole state.
     keys: u64,
-    items: Vec<ItemView>,
+    items: Items<'a>,
     /// With --key: the writes to it, as far back as the disk goes.
     #[serde(skip_serializing_if = "Option::is_none")]
     history: Option<Vec<Written>>,
@@ -188,9 +189,8 @@ fn state(
         reading.check_replay(base);
     }
     let machine = replay.machine();
-    let items = wanted(arguments, machine.map().entries()).map(|entry| view(source, machine, entry));
-    let items = items.collect::<Vec<_>>();
-    let is_absent = key.is_some() && items.is_empty();
+    let items = Items { is_wanted: &|key| is_wanted(arguments, key), ..all_items(source, machine) };
+    let is_absent = key.is_some_and(|key| machine.map().get(key).is_none());
     let state = State {
         node: source.node.clone(),
         path: source.path.display().to_string(),
@@ -222,7 +222,7 @@ fn run_to(
     }
 }
 
-fn print(context: &Context, state: &State, has_calls: bool) -> Result<(), Failure> {
+fn print(context: &Context, state: &State<'_>, has_calls: bool) -> Result<(), Failure> {
     let printer = &context.printer;
     let from = state.snapshot.map_or_else(String::new, |last| format!(", from the snapshot at entry {last}"));
     let keys = counted(state.keys, "key");
@@ -235,21 +235,21 @@ fn print(context: &Context, state: &State, has_calls: bool) -> Result<(), Failur
         if state.snapshot.is_some() {
             printer.note("`log show --key` also lists the writes before the snapshot, if they are still logged");
         }
-        let mut table = Table::new(&[">INDEX", ">TERM", "TIME", "AUTHOR", "CONTENT", "EFFECT"]);
-        for written in history {
+        let row = |written: &Written| {
             let entry = &written.entry;
-            table.row([
+            vec![
                 Cell::from(entry.index.to_string()),
                 Cell::from(entry.term.to_string()),
                 Cell::known(entry.time.clone()),
                 Cell::known(written.author.as_ref()),
                 Cell::from(preview(&written.text, shorten)),
                 Cell::from(written.committed.mark(written.effect.clone())),
-            ]);
-        }
-        return printer.table(&table);
+            ]
+        };
+        let headings = [">INDEX", ">TERM", "TIME", "AUTHOR", "CONTENT", "EFFECT"];
+        return printer.long_table(&headings, || history.iter().map(row));
     }
-    printer.table(&values::table(&state.items, shorten))
+    state.items.print_table(printer)
 }
 
 fn difference(
@@ -277,17 +277,17 @@ fn difference(
         let (Change::Added(entry) | Change::Removed(entry) | Change::Changed { to: entry, .. }) = change;
         is_wanted(arguments, entry.key())
     };
-    let found = changes(from, then).filter(is_wanted);
+    let found = || changes(from, then).filter(is_wanted);
     if context.printer.is_table() {
         context.printer.note(format_args!("changes after entry {to}, compared with entry {at}"));
         let shorten = context.printer.stdout_is_terminal();
-        for change in found {
+        for change in found() {
             context.printer.line(line(&change, shorten))?;
         }
         return Ok(Exit::Done);
     }
-    let view = |entry: &Entry| view(source, replay.machine(), entry);
-    let changes = found.map(|change| ChangeView::new(change, &view)).collect::<Vec<_>>();
+    let view = |entry: &Entry| all_items(source, replay.machine()).view(entry);
+    let changes = LazyList(|| found().map(|change| ChangeView::new(change, &view)));
     let (node, path) = (source.node.clone(), source.path.display().to_string());
     context.printer.document("raftctl.log-state-diff/v1", &object! { node, path, from: at, to, changes, committed })?;
     Ok(Exit::Done)
@@ -305,18 +305,8 @@ fn line(change: &Change, shorten: bool) -> String {
     }
 }
 
-/// A key with its revisions. Those of etcd are not the indexes of its entries.
-fn view(source: &Source, machine: &StateMachine, entry: &Entry) -> ItemView {
-    let mut view = values::view_of(entry);
-    if source.is_of_etcd() {
-        let revisions = machine.map().etcd_revisions().of_key(entry);
-        (view.revision, view.created) = (revisions.modified, revisions.created);
-    }
-    view
-}
-
-fn wanted<'a>(arguments: &'a Args, entries: impl Iterator<Item = &'a Entry>) -> impl Iterator<Item = &'a Entry> {
-    entries.filter(|entry| is_wanted(arguments, entry.key()))
+fn all_items<'a>(source: &Source, machine: &'a StateMachine) -> Items<'a> {
+    Items { has_etcd_revisions: source.is_of_etcd(), ..Items::all(machine.map()) }
 }
 
 fn is_wanted(arguments: &Args, key: &[u8]) -> bool {
@@ -342,7 +332,7 @@ impl Written {
             effect,
             author: author_of(step.entry.header.kind, &step.entry.payload),
             outcome: outcome.as_ref().map(Effect::word),
-            after: after.map(|after| view(source, machine, after)),
+            after: after.map(|after| all_items(source, machine).view(after)),
             entry,
             text: step.entry.text(false),
             committed: Certainty::Unknown,

@@ -31,7 +31,7 @@ use crate::connection::archives::KeyArgs;
 use crate::connection::backup::{file_or_stdin, is_unverified, read_any, read_label};
 use crate::connection::requests::sums;
 use crate::terminal::output::{Cell, Table, object, printable};
-use crate::terminal::values::{self, ItemView};
+use crate::terminal::values::Items;
 
 /// Back up and restore clusters, and inspect snapshot files
 #[derive(Clone, Debug, clap::Subcommand)]
@@ -124,7 +124,7 @@ pub struct VerifyArgs {
 
 /// `raftctl.snapshot/v1`
 #[derive(Serialize)]
-struct Snapshot {
+struct Snapshot<'a> {
     path: String,
     /// `raftctl`, or `etcd` for a backup of etcd.
     format: &'static str,
@@ -148,7 +148,7 @@ struct Snapshot {
     /// XXH3 of the whole file.
     digest: String,
     #[serde(skip_serializing_if = "Option::is_none")]
-    items: Option<Vec<ItemView>>,
+    items: Option<Items<'a>>,
     /// For an archive. The other fields describe its newest state, which has no file.
     #[serde(skip_serializing_if = "Option::is_none")]
     archive: Option<ArchiveView>,
@@ -275,8 +275,8 @@ fn show(context: &Context, arguments: &ShowArgs) -> Result<Exit, Failure> {
     if let Some((total, groups)) = &summed {
         printer.table(&sums::table(context, total, groups, false))?;
     }
-    let Some(items) = &snapshot.items else { return Ok(Exit::Done) };
-    printer.table(&values::table(items, printer.stdout_is_terminal()))?;
+    let Some(items) = snapshot.items else { return Ok(Exit::Done) };
+    items.print_table(printer)?;
     Ok(Exit::Done)
 }
 
@@ -366,8 +366,8 @@ impl LabelView {
     }
 }
 
-impl Snapshot {
-    fn new(arguments: &ShowArgs, backup: &Backup, label: LabelView) -> Snapshot {
+impl<'a> Snapshot<'a> {
+    fn new(arguments: &ShowArgs, backup: &'a Backup, label: LabelView) -> Snapshot<'a> {
         let (loaded, is_of_etcd) = (&backup.loaded, backup.is_of_etcd());
         let meta = &loaded.meta;
         let map = loaded.image.map();
@@ -388,7 +388,7 @@ impl Snapshot {
             file_bytes: meta.size_bytes,
             digest: format!("{:016x}", meta.digest),
             archive: None,
-            items: arguments.items.then(|| map.entries().map(values::view_of).collect()),
+            items: arguments.items.then(|| Items::all(map)),
         }
     }
 }
