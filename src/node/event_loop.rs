@@ -177,7 +177,8 @@ impl EventLoop {
                 },
                 () = self.journal.changed() => {}
                 one = self.worker.done() => done = one,
-                one = answer_of(&mut self.program), if self.replica.is_leader() => done = one,
+                one = answer_of(&mut self.program) => done = one,
+                () = self.transport.contacts_changed(), if self.replica.awaits_other_copies() => {}
                 () = old_volume::answered(&mut self.old_volume) => {}
                 Some(job) = self.file_checks.jobs.recv() => job(self),
                 news = self.witness.news() => self.take_witness_news(news),
@@ -644,7 +645,7 @@ impl EventLoop {
         });
         // The program gets the calls before a client gets an answer, so that the client's next read sees their effect.
         if let Some(program) = self.program.as_ref().filter(|_| !outputs.calls.is_empty()) {
-            program.submit(core::mem::take(&mut outputs.calls), self.replica.is_leader());
+            program.submit(core::mem::take(&mut outputs.calls));
         }
         self.follow_program(outputs);
         let answered = self.clock.now();

@@ -17,6 +17,8 @@ use raftctl_raft::{Index, NodeId};
 use crate::testing::{World, encoded};
 use crate::{Input, Limits, ProgramCall, ProgramJob};
 
+mod answered_calls;
+
 /// Interval at which `Programs::pass` lets the copies run their calls and report.
 const STEP: Duration = Duration::from_millis(50);
 
@@ -592,31 +594,6 @@ fn calls_that_copies_have_answered_are_not_skipped_after_all_nodes_were_restarte
     (1..=3).for_each(|id| programs.start(id));
     programs.pass(Duration::from_secs(60));
     programs.assert_all_have_run(&["a", "x", "b", "y", "c"]);
-}
-
-/// R138. The copy of the old leader is the only one that survives the call.
-#[test]
-fn a_call_that_a_silent_leader_may_have_answered_is_not_skipped() {
-    let (mut programs, leader) = Programs::new();
-    for (id, copy) in &mut programs.copies {
-        copy.deadly = if *id == leader { BTreeSet::new() } else { BTreeSet::from(["die"]) };
-    }
-    programs.call(leader, "a");
-    let answered = programs.call(leader, "die");
-    programs.world.settle();
-    programs.run_copy(leader);
-    programs.world.settle();
-    assert_eq!(programs.answer(leader, answered), done("2"));
-    programs.world.kill(leader);
-    programs.reports.remove(&leader);
-    programs.pass(Duration::from_secs(60));
-    let next = programs.leader();
-    assert!(!programs.has_seen(next, |event| matches!(event, Event::CallSkipped { .. })));
-    let problems = programs.world.replica(next).program_problems();
-    assert!(problems.iter().any(|problem| problem.fix.contains(&format!("start n{leader}"))), "{problems:?}");
-    programs.start(leader);
-    programs.pass(Duration::from_secs(10));
-    programs.assert_all_have_run(&["a", "die"]);
 }
 
 /// R138. The wrong copy has survived both calls, but no other node may take over its state.

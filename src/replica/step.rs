@@ -469,7 +469,7 @@ impl Replica {
             members.reconcile(now, state.machine().log_time_ms(), log.led_for(now), core, clients.submitted_bytes());
         }
         // Before the writes, because decisions of the leader about copies of the program are writes, too.
-        if self.program.begin_check(now, core, members, &mut self.out.answers) {
+        if self.program.begin_check(now, core, members, &self.snapshots, &mut self.out.answers) {
             self.check_program(now);
         }
         self.propose(now);
@@ -478,10 +478,11 @@ impl Replica {
 
     /// Checks this node's copy of the program, and as leader those of all nodes.
     fn check_program(&mut self, now: Time) {
+        let is_current = self.has_applied_present_term();
         let Replica { core, clients, members, snapshots, program, out, .. } = self;
         if members.leading().is_some() {
             let has_room = members.has_room_to_decide(core, clients.submitted_bytes());
-            for command in program.decide(now, has_room, core, members, snapshots) {
+            for command in program.decide(now, has_room, is_current, core, members, snapshots) {
                 clients.submit(LEADER_ITSELF, 0, command);
             }
             program.transfer_to_working_copy(now, core, members);

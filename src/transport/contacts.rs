@@ -20,7 +20,7 @@ use raftctl_kv::codec::contacts::{
 };
 use raftctl_kv::codec::frame::append_frame;
 use raftctl_raft::NodeId;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::sleep;
 
 use crate::Transport;
@@ -55,6 +55,7 @@ pub(crate) struct Contacts {
     known: watch::Sender<Known>,
     /// Whether a report has changed since the last call of `take_contacts`.
     has_changed: AtomicBool,
+    wake: Notify,
 }
 
 #[derive(Default)]
@@ -131,6 +132,11 @@ impl Transport {
         });
     }
 
+    /// Waits until `take_contacts` may have news.
+    pub async fn contacts_changed(&self) {
+        self.shared.contacts.wake.notified().await;
+    }
+
     /// Which nodes are connected with which; none if that has not changed since the last call.
     pub fn take_contacts(&self) -> Option<ContactsByNode> {
         let contacts = &self.shared.contacts;
@@ -147,6 +153,7 @@ impl Contacts {
     fn change(&self, change: impl FnOnce(&mut Known) -> bool) {
         if self.known.send_if_modified(change) {
             self.has_changed.store(true, Ordering::Relaxed);
+            self.wake.notify_one();
         }
     }
 }

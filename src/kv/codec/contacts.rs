@@ -110,6 +110,8 @@ pub struct ProgramReport {
     pub term: Term,
     /// The last entry of its newest snapshot, from which other copies can continue; zero if there is none.
     pub saved_to: Index,
+    /// Whether its state came from another copy, and is in no snapshot yet. A restart may then lose calls.
+    pub is_unsaved: bool,
 }
 
 /// What a copy has answered to a call that another copy has answered differently.
@@ -198,7 +200,7 @@ pub fn decode_contacts(bytes: &[u8]) -> Result<(Vec<Contact>, Option<ExitPort>),
 }
 
 fn program_to_message(report: &ProgramReport) -> ProgramMessage {
-    let ProgramReport { is_run, answered_to, versions, stuck, out, disputed, term, saved_to } = report;
+    let ProgramReport { is_run, answered_to, versions, stuck, out, disputed, term, saved_to, is_unsaved } = report;
     let (stuck_at, stuck_because) = stuck.clone().unwrap_or_default();
     let DisputedAnswer { call, digest, answer } = disputed.clone().unwrap_or_default();
     ProgramMessage {
@@ -214,6 +216,7 @@ fn program_to_message(report: &ProgramReport) -> ProgramMessage {
         answer: shortened(&answer),
         term: term.0,
         saved_to: saved_to.0,
+        is_unsaved: *is_unsaved,
     }
 }
 
@@ -231,6 +234,7 @@ fn program_from_message(message: ProgramMessage) -> ProgramReport {
         newest_version,
         term,
         saved_to,
+        is_unsaved,
     } = message;
     let disputed = DisputedAnswer { call: Index(disputed_at), digest, answer: shortened(&answer) };
     ProgramReport {
@@ -242,6 +246,7 @@ fn program_from_message(message: ProgramMessage) -> ProgramReport {
         disputed: (disputed_at > 0).then_some(disputed),
         term: Term(term),
         saved_to: Index(saved_to),
+        is_unsaved,
     }
 }
 
@@ -284,6 +289,7 @@ message! { ProgramMessage {
     newest_version: uint32 = 10,
     term: uint64 = 11,
     saved_to: uint64 = 12,
+    is_unsaved: bool = 13,
 } }
 
 #[cfg(test)]
@@ -319,6 +325,7 @@ mod tests {
                 disputed: Some(DisputedAnswer { call: Index(8), digest: 7, answer: "1".to_owned() }),
                 term: Term(4),
                 saved_to: Index(6),
+                is_unsaved: true,
             }),
         };
         let contacts =

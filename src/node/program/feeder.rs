@@ -32,10 +32,6 @@ use super::{END_TIME_MAX, ReadAnswer, Request, STARTED_AFTER, Shared, Task};
 /// Size at which lines are written to the program.
 const BATCH_BYTES_MAX: usize = 256 << 10;
 
-/// Time for which a follower gathers calls before it gives them to its copy, because each wake-up of the program costs
-/// much more than a call. A leader gives its copy each call at once, because clients wait for the answers.
-const GATHER_TIME: Duration = Duration::from_millis(1);
-
 /// Shortest and longest pause before a program that has died starts again. The pause doubles while the program answers
 /// no new call.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
@@ -188,18 +184,13 @@ impl Feeder {
                 Some(at) => self.tasks.recv_timeout(at.saturating_duration_since(Instant::now())),
             };
             let mut next = match task {
-                Ok(task) => {
-                    if matches!(task, Task::Jobs(_, false)) {
-                        thread::sleep(GATHER_TIME);
-                    }
-                    Some(task)
-                }
+                Ok(task) => Some(task),
                 Err(RecvTimeoutError::Timeout) => None,
                 Err(RecvTimeoutError::Disconnected) => return,
             };
             while let Some(task) = next {
                 match task {
-                    Task::Jobs(jobs, _) => self.take_all(jobs, &mut lines),
+                    Task::Jobs(jobs) => self.take_all(jobs, &mut lines),
                     Task::Read(read, sender) => self.add_read(&read, sender, &mut lines),
                     Task::Saved(id, answer) => self.take_saved(&id, &answer),
                     Task::AwaitedAnswered => {

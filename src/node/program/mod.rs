@@ -90,8 +90,8 @@ type ReadAnswer = Result<ProgramAnswer, String>;
 
 /// A task for the feeder.
 enum Task {
-    /// The work of a turn, and whether clients of this node may wait for it.
-    Jobs(Vec<ProgramJob>, bool),
+    /// The work of a turn.
+    Jobs(Vec<ProgramJob>),
     Read(Vec<u8>, oneshot::Sender<ReadAnswer>),
     /// The program's answer to the request with this id to save its state.
     Saved(String, ProgramAnswer),
@@ -189,11 +189,10 @@ impl Program {
         Ok(Program { tasks: sender_of_tasks, answers, sender, dir, shared, threads })
     }
 
-    /// Hands over the work of a turn. If no client waits for it (`is_awaited` is false), the feeder first gathers more
-    /// work for a moment, which costs less.
-    pub fn submit(&self, jobs: Vec<ProgramJob>, is_awaited: bool) {
+    /// Hands over the work of a turn.
+    pub fn submit(&self, jobs: Vec<ProgramJob>) {
         // The feeder ends only after `close`.
-        let _ = self.tasks.send(Task::Jobs(jobs, is_awaited));
+        let _ = self.tasks.send(Task::Jobs(jobs));
     }
 
     /// Whether the process has yet to start, or to load its state. If it has nothing to answer, it counts as started

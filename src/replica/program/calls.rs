@@ -3,11 +3,10 @@
 use std::collections::VecDeque;
 
 use bytes::BytesMut;
-use raftctl_kv::api::{Answer, ClientId, NO_PROGRAM, Refused};
+use raftctl_kv::api::{ClientId, NO_PROGRAM, Refused};
 use raftctl_kv::codec::RecordHeader;
-use raftctl_kv::codec::entry::pack_response;
 use raftctl_kv::state_machine::calls::seed_of_call;
-use raftctl_kv::state_machine::{ProgramAnswer, StoreResponse, Written};
+use raftctl_kv::state_machine::{ProgramAnswer, Written};
 use raftctl_raft::{Index, LogId, Term};
 
 use super::copies::Verdict;
@@ -80,7 +79,9 @@ impl OpenCalls {
 impl Program {
     /// Whether a leader has to refuse new calls, because too many wait.
     fn is_full(&self) -> bool {
-        self.open.len() >= OPEN_MAX || self.open.bytes >= OPEN_BYTES_MAX || self.in_log.is_some()
+        self.open.len() + self.held.len() >= OPEN_MAX
+            || self.open.bytes.max(self.held.bytes()) >= OPEN_BYTES_MAX
+            || self.in_log.is_some()
     }
 
     /// Whether so few calls are open that the program can get more from the log.
@@ -90,7 +91,7 @@ impl Program {
 
     /// Whether a client waits for an answer.
     pub(crate) fn has_waiting(&self) -> bool {
-        self.open.calls.iter().any(|call| !call.waiting.is_empty())
+        !self.held.is_empty() || self.open.calls.iter().any(|call| !call.waiting.is_empty())
     }
 
     /// Whether this node has to keep its log for a program that it does not run.
@@ -101,6 +102,7 @@ impl Program {
     /// Forgets the requests of a client that is gone.
     pub(crate) fn forget(&mut self, client: ClientId) {
         self.open.calls.iter_mut().for_each(|call| call.waiting.retain(|(waiting, _)| *waiting != client));
+        self.held.forget(client);
     }
 
     /// Removes and returns all clients that wait.
@@ -113,6 +115,10 @@ impl Program {
         if !self.is_run {
             return Err(Refused::Unavailable { because: NO_PROGRAM.to_owned() });
         }
+        if let Some(call) = self.held.overdue().filter(|_| self.copy.blocked_because().is_none()) {
+            let because = format!("too few copies of the program have run call {call}");
+            return Err(Refused::Unavailable { because });
+        }
         match self.copy.blocked_because() {
             Some(because) => Err(Refused::Unavailable { because: because.to_owned() }),
             None if self.is_full() => Err(Refused::Busy),
@@ -121,13 +127,14 @@ impl Program {
     }
 
     /// Whether the program will not answer this call soon: it hangs, has stopped, or has not received the call yet. Or
-    /// all nodes will skip the call.
+    /// all nodes will skip the call, or the other copies are far behind.
     fn is_blocked_at(&self, revision: u64) -> bool {
         let call = Index(revision);
         self.is_in_log(call)
             || self.copy.blocked_because().is_some() && self.open.contains(call)
             || self.is_left_to_others(call)
             || self.fatal.is_decided(call)
+            || self.held.overdue().is_some_and(|overdue| overdue <= call)
     }
 
     /// Whether this node's copy was stopped before it answered the call. Another copy may have run it, or none yet.
@@ -188,7 +195,7 @@ impl Program {
     /// Answers the client of a write that took effect. If the write is an open call, the client waits for the program's
     /// answer.
     pub(crate) fn answer_written(&mut self, client: ClientId, request: u64, written: Written, answers: &mut Answers) {
-        let Written { revision, term, outcome } = written;
+        let Written { revision, term, .. } = written;
         let (revision, term) = (Index(revision), Term(term));
         if self.wait_for(revision, client, request) {
             return;
@@ -196,11 +203,8 @@ impl Program {
         if self.is_in_log(revision) || self.is_left_to_others(revision) {
             return answers.refuse(client, request, Refused::Unknown);
         }
-        let outcome = match self.kept.answer_to(revision) {
-            Some(answer) => pack_response(Ok(StoreResponse::Called { answer: Some(answer) })),
-            None => outcome,
-        };
-        answers.give(client, request, Answer::Written { revision, term, outcome });
+        let call = LogId { index: revision, term };
+        self.answer_when_confirmed((client, request), call, self.kept.answer_to(revision), answers);
     }
 
     /// Answers the client of a call that was just applied: at once if this node runs no program, otherwise when the
@@ -209,8 +213,7 @@ impl Program {
         if self.is_in_log(id.index) {
             answers.refuse(client, request, Refused::Unknown);
         } else if !self.wait_for(id.index, client, request) {
-            let answer = self.kept.answer_to(id.index);
-            answer_waiting(vec![(client, request)], (id.index, id.term), answer.as_ref(), answers);
+            self.answer_when_confirmed((client, request), id, self.kept.answer_to(id.index), answers);
         }
     }
 
@@ -260,34 +263,27 @@ impl Program {
     pub(super) fn close_up_to(&mut self, upto: Index, answers: &mut Answers) {
         while let Some(index) = self.open.oldest().filter(|index| *index <= upto) {
             let Some((waiting, term)) = self.close(index) else { break };
-            answer_waiting(waiting, (index, term), self.kept.answer_to(index).as_ref(), answers);
+            for caller in waiting {
+                self.answer_when_confirmed(caller, LogId { index, term }, self.kept.answer_to(index), answers);
+            }
         }
     }
 
     /// Ends an open call with this answer, and passes it to the clients that wait.
     pub(super) fn end_call(&mut self, index: Index, answer: ProgramAnswer, answers: &mut Answers) {
         if let Some((waiting, term)) = self.close(index) {
-            answer_waiting(waiting, (index, term), Some(&answer), answers);
+            for caller in waiting {
+                self.answer_when_confirmed(caller, LogId { index, term }, Some(answer.clone()), answers);
+            }
         }
         self.kept.keep(index, answer);
     }
 
     /// Clients that wait for a call learn that its outcome is unknown.
     pub(crate) fn leave_clients(&mut self, answers: &mut Answers) {
+        self.held.leave_clients(answers);
         for (client, request) in self.take_waiting() {
             answers.refuse(client, request, Refused::Unknown);
         }
-    }
-}
-
-fn answer_waiting(
-    waiting: Vec<(ClientId, u64)>,
-    (revision, term): (Index, Term),
-    answer: Option<&ProgramAnswer>,
-    answers: &mut Answers,
-) {
-    for (client, request) in waiting {
-        let outcome = pack_response(Ok(StoreResponse::Called { answer: answer.cloned() }));
-        answers.give(client, request, Answer::Written { revision, term, outcome });
     }
 }

@@ -19,7 +19,7 @@ use raftctl_kv::codec::contacts::ProgramReport;
 use raftctl_kv::codec::entry::encode_store_request;
 use raftctl_kv::state_machine::{ENTRY_VERSION_OF_CALLS, ProgramDecision, ProgramState, StoreRequest};
 use raftctl_raft::event::Event;
-use raftctl_raft::{Core, Index, NodeId, Rule, Term, Time};
+use raftctl_raft::{Core, Index, NodeId, Rule, Time};
 
 use super::calls::OPEN_MAX;
 use super::disputes::Disputes;
@@ -35,7 +35,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Time without an answer after which a copy counts as hanging. Then its node refuses calls, and transfers the
 /// leadership if another copy works.
-const BLOCKED_AFTER: Duration = Duration::from_secs(3);
+pub(super) const BLOCKED_AFTER: Duration = Duration::from_secs(3);
 
 /// Number of election timeouts between two attempts to transfer the leadership to a node whose copy works.
 const TRANSFER_PAUSE_TIMEOUTS: u32 = 10;
@@ -156,11 +156,9 @@ impl OwnCopy {
         self.needs_check = true;
     }
 
-    /// Notes that the copy has answered a call, and so works again.
+    /// Notes that the copy has answered a call, and so works again. Clients may wait for the report of that.
     pub(super) fn note_answer(&mut self) {
-        if self.stuck.is_some() || self.down.is_some() {
-            (self.stuck, self.down, self.needs_check) = (None, None, true);
-        }
+        (self.stuck, self.down, self.needs_check) = (None, None, true);
     }
 
     /// Why the copy cannot answer any call; none if it can.
@@ -272,6 +270,11 @@ impl Program {
         saved.map_or(Index(0), |snapshot| snapshot.last.index)
     }
 
+    /// As in `ProgramReport`.
+    fn is_unsaved(&self, core: &Core, snapshots: &Snapshots) -> bool {
+        !self.copy.is_excluded() && self.progress.adopted_to > self.saved_to(core, snapshots)
+    }
+
     /// Notes why the program does not start; none if it runs again.
     pub(crate) fn take_down(&mut self, down: Option<String>) {
         if self.copy.down != down {
@@ -379,8 +382,12 @@ impl Program {
     pub(crate) fn apply_decision(&mut self, decision: ProgramDecision, out: &mut Out) -> Option<Verdict> {
         match decision {
             ProgramDecision::Skip { call, because } => return self.skip_call(Index(call), because, out),
-            ProgramDecision::Compare { answers } if self.is_run && !self.copy.is_excluded() => {
+            ProgramDecision::Compare { answers } => {
                 let last = answers.last().map_or(Index(0), |(call, _)| Index(*call));
+                self.held.confirm(last);
+                if !self.is_run || self.copy.is_excluded() {
+                    return None;
+                }
                 for (call, digest) in answers {
                     if self.digests.compare(Index(call), digest, self.progress.answered_to) {
                         self.dispute(Index(call));
@@ -388,7 +395,6 @@ impl Program {
                 }
                 self.digests.forget_before(last);
             }
-            ProgramDecision::Compare { .. } => {}
             ProgramDecision::Version { version } if version > self.progress.version => {
                 // Snapshots keep the version with the state of the program, so there must be one from now on.
                 (self.progress.version, self.progress.has_state) = (version, true);
@@ -408,12 +414,21 @@ impl Program {
         self.copy.next_check
     }
 
-    /// Returns whether a check is due. If so, notes whether the copy hangs.
-    pub(crate) fn begin_check(&mut self, now: Time, core: &Core, members: &Members, answers: &mut Answers) -> bool {
+    /// Returns whether a check is due. If so, answers the clients of confirmed calls, and notes whether the copy hangs.
+    pub(crate) fn begin_check(
+        &mut self,
+        now: Time,
+        core: &Core,
+        members: &Members,
+        snapshots: &Snapshots,
+        answers: &mut Answers,
+    ) -> bool {
         if !self.is_check_due(now) {
             return false;
         }
-        if self.note_oldest_open(now, OtherCopies::of(core, members).have_working()) {
+        let others = OtherCopies::of(core, members);
+        self.confirm_calls(now, self.is_unsaved(core, snapshots), others, answers);
+        if self.note_oldest_open(now, others.have_working()) {
             // Clients with a session send the call again, and are then refused with the reason.
             self.leave_clients_to_leader(answers);
         }
@@ -421,10 +436,12 @@ impl Program {
     }
 
     /// As leader, decides what all copies do, if the log `has_room` for that. Returns the commands to propose.
+    /// `is_current`: it has applied the entries of all earlier leaders, which show what they have answered.
     pub(crate) fn decide(
         &mut self,
         now: Time,
         has_room: bool,
+        is_current: bool,
         core: &Core,
         members: &Members,
         snapshots: &Snapshots,
@@ -434,7 +451,8 @@ impl Program {
             return Vec::new();
         }
         let others = OtherCopies::of(core, members);
-        let skip = self.decide_skip(now, &Known { others, saved_to: self.saved_to(core, snapshots) });
+        let known = Known { others, saved_to: self.saved_to(core, snapshots) };
+        let skip = if is_current { self.decide_skip(now, &known) } else { None };
         let digests = self.digests_to_write(now, others);
         let version = self.decide_version(now, others);
         let encode = |decision| {
@@ -479,19 +497,20 @@ impl Program {
         snapshots: &Snapshots,
     ) {
         self.fetch_state(now, OtherCopies::of(core, members), applied);
-        self.report(now, core.term(), self.saved_to(core, snapshots));
+        self.report(now, core, snapshots);
     }
 }
 
 /// What a leader decides about the calls of all copies.
 impl Program {
-    /// The digests of answers that this leader has to write now (R139).
+    /// The digests of answers that this leader has to write now (R139). They also record which calls are confirmed, so
+    /// even a single node writes them.
     fn digests_to_write(&mut self, now: Time, others: OtherCopies<'_>) -> Vec<ProgramDecision> {
-        if others.members().next().is_none() || others.core.config().entry_version < ENTRY_VERSION_OF_CALLS {
+        if others.core.config().entry_version < ENTRY_VERSION_OF_CALLS {
             self.digests.restart();
             return Vec::new();
         }
-        let due = core::iter::from_fn(|| self.digests.take_due(now));
+        let due = core::iter::from_fn(|| self.digests.take_due(now, self.held.confirmed_to()));
         due.map(|answers| ProgramDecision::Compare { answers }).collect()
     }
 
@@ -569,12 +588,13 @@ impl Program {
         copy.fetching.due = Some(ProgramFetch { from, at_least });
     }
 
-    /// Reports the state of this node's copy to the other nodes. If only the number of answered calls has changed, it
-    /// does so a few times a second at most. `saved_to`: the last entry of a snapshot from which they can continue.
-    fn report(&mut self, now: Time, term: Term, saved_to: Index) {
+    /// Reports the state of this node's copy to the other nodes. If only the number of answered calls has changed, a
+    /// leader or a learner does so a few times a second at most. Clients wait for the reports of the others.
+    fn report(&mut self, now: Time, core: &Core, snapshots: &Snapshots) {
         let report = ProgramReport {
-            term,
-            saved_to,
+            term: core.term(),
+            saved_to: self.saved_to(core, snapshots),
+            is_unsaved: self.is_unsaved(core, snapshots),
             is_run: self.is_run,
             answered_to: self.valid_to(),
             versions: self.copy.versions,
@@ -585,7 +605,8 @@ impl Program {
         let copy = &mut self.copy;
         let further = |before: &ProgramReport| ProgramReport { answered_to: report.answered_to, ..before.clone() };
         let is_same_but_further = copy.reporting.last.as_ref().is_some_and(|before| further(before) == report);
-        if copy.reporting.last.as_ref() == Some(&report) || is_same_but_further && now < copy.reporting.next {
+        let can_wait = is_same_but_further && (core.is_leader() || !core.config().is_voter(core.id()));
+        if copy.reporting.last.as_ref() == Some(&report) || can_wait && now < copy.reporting.next {
             return;
         }
         copy.reporting.next = now + CHECK_INTERVAL;
@@ -603,8 +624,13 @@ impl Program {
     fn is_check_due(&mut self, now: Time) -> bool {
         let valid_to = self.valid_to();
         let copy = &mut self.copy;
-        let is_reported = copy.reporting.last.as_ref().is_some_and(|report| report.answered_to == valid_to);
-        let is_idle = self.open.is_empty() && copy.oldest_open.is_none() && !self.digests.are_waiting() && is_reported;
+        let is_reported =
+            copy.reporting.last.as_ref().is_some_and(|report| report.answered_to == valid_to && !report.is_unsaved);
+        let is_idle = self.open.is_empty()
+            && self.held.is_empty()
+            && copy.oldest_open.is_none()
+            && !self.digests.are_waiting()
+            && is_reported;
         let is_active = self.is_run
             && !(is_idle && copy.stuck.is_none() && copy.why_unable().is_none() && copy.disputes.reported().is_none());
         if !is_active {

@@ -49,11 +49,6 @@ impl AnswerDigests {
         self.written_to = Index(0);
     }
 
-    /// Whether a leader's copy has answered this call, and this node's copy has not.
-    pub(super) fn expects(&self, call: Index) -> bool {
-        self.expected.get(call).is_some()
-    }
-
     /// Notes a change of leadership. The log of the new leader may lack the digests that the last one has written.
     pub(super) fn leader_changed(&mut self, leads: bool) {
         (self.leads, self.written_to) = (leads, Index(0));
@@ -107,14 +102,17 @@ impl AnswerDigests {
         one != other
     }
 
-    /// The digests that this leader has to write now; none if it can wait for more.
-    pub(super) fn take_due(&mut self, now: Time) -> Option<Vec<(u64, u32)>> {
-        let waiting = self.own.starting_at(self.written_to.next());
-        let due: Vec<(u64, u32)> = waiting.take(WRITTEN_MAX).map(|(call, digest)| (call.0, *digest)).collect();
-        let last = due.last()?.0;
-        if due.len() < WRITTEN_MAX && now.since(self.written_at) < WRITE_INTERVAL {
+    /// The digests that this leader has to write now; none if it can wait for more. A digest in the log forbids to
+    /// skip its call, so only calls up to `confirmed_to` get one.
+    pub(super) fn take_due(&mut self, now: Time, confirmed_to: Index) -> Option<Vec<(u64, u32)>> {
+        let waiting = || self.own.starting_at(self.written_to.next());
+        let is_full = waiting().nth(WRITTEN_MAX - 1).is_some_and(|(call, _)| *call <= confirmed_to);
+        if !is_full && now.since(self.written_at) < WRITE_INTERVAL {
             return None;
         }
+        let waiting = waiting().take_while(|(call, _)| *call <= confirmed_to);
+        let due: Vec<(u64, u32)> = waiting.take(WRITTEN_MAX).map(|(call, digest)| (call.0, *digest)).collect();
+        let last = due.last()?.0;
         (self.written_to, self.written_at) = (Index(last), now);
         Some(due)
     }

@@ -2,7 +2,7 @@
 //!
 //! A client may know the answer of a copy that has lost its state since, such as one whose node was restarted. So the
 //! leader skips a call only if no copy can still get as far as that call and answer it, and if no silent node can have
-//! answered a client.
+//! answered a client. It never skips a call that it knows to be confirmed (`held_answers`).
 
 use core::time::Duration;
 use std::collections::BTreeMap;
@@ -64,6 +64,7 @@ pub(super) struct FatalCall {
     decided: Option<(Index, Time)>,
     /// The members that may have answered the call at which all other copies are stuck, or may yet do so.
     awaited: Vec<NodeId>,
+    pub(super) known_leaders: KnownLeaders,
 }
 
 impl FatalCall {
@@ -111,7 +112,7 @@ impl Program {
         };
         let decided = self.fatal.decided;
         let is_new = decided.is_none_or(|(same, at)| same != call || now.since(at) >= DECIDE_AGAIN_AFTER);
-        let is_fatal = is_own_over && awaited.is_empty() && (has_waited || !self.digests.expects(call));
+        let is_fatal = is_own_over && awaited.is_empty();
         self.fatal.awaited = awaited;
         if !is_fatal || !is_new {
             return None;
@@ -133,17 +134,14 @@ impl Program {
         let (call, because) = stuck.max_by_key(|(call, _)| *call)?;
         let has_answer = |last: Index| last >= *call;
         let mut answered = known().flat_map(|report| [report.answered_to, report.saved_to]);
-        let is_answered = answered.any(has_answer) || has_answer(self.valid_to());
+        let is_answered = answered.any(has_answer) || has_answer(self.valid_to().max(self.held.confirmed_to()));
         (!is_answered).then(|| (*call, because.clone()))
     }
 
     /// Whether the copy of another node may answer this call, or may have answered a client before.
     fn may_answer(&self, id: NodeId, call: Index, has_waited: bool, known: &Known<'_>) -> bool {
-        let may_have_answered = || {
-            !has_waited
-                || self.digests.expects(call)
-                || self.known_leaders.may_have_led_since(id, call, known.others.core)
-        };
+        let may_have_answered =
+            || !has_waited || self.fatal.known_leaders.may_have_led_since(id, call, known.others.core);
         match known.others.report_of(id) {
             None => may_have_answered(),
             // That node may not know yet that another one leads now. Older versions report no term.

@@ -1,5 +1,6 @@
 //! Calls of the user's program. Each node runs a copy of the program. The replica gives the calls to its copy in the
-//! order of the log, and answers the client when the copy has answered. The program's state is a part of each snapshot.
+//! order of the log, and answers the client when enough copies have run the call (`held_answers`). The program's state
+//! is a part of each snapshot.
 //!
 //! The map never waits for the program. While a copy is slow or hangs, its calls wait in a queue here, and a leader
 //! with a long queue refuses new calls. If the queue is full, further calls wait in the log (`calls_in_log`).
@@ -12,6 +13,7 @@ mod copies;
 mod digests;
 mod disputes;
 mod fatal_calls;
+mod held_answers;
 mod jobs;
 mod kept_answers;
 mod problems;
@@ -23,7 +25,8 @@ use copies::OwnCopy;
 pub use copies::ProgramFetch;
 pub(crate) use copies::Verdict;
 use digests::AnswerDigests;
-use fatal_calls::{FatalCall, KnownLeaders};
+use fatal_calls::FatalCall;
+use held_answers::HeldAnswers;
 pub use jobs::{ProgramCall, ProgramJob};
 use raftctl_raft::{Core, Index};
 
@@ -41,11 +44,11 @@ pub(crate) struct Program {
     open: OpenCalls,
     /// Calls after all open ones, which the program gets later.
     in_log: Option<CallsInLog>,
+    held: HeldAnswers,
     kept: KeptAnswers,
     saving: Saving,
     copy: OwnCopy,
     fatal: FatalCall,
-    known_leaders: KnownLeaders,
     digests: AnswerDigests,
     /// Jobs for the outputs of this turn.
     jobs: Vec<ProgramJob>,
@@ -62,6 +65,8 @@ struct Progress {
     version: u32,
     /// The last call that the program's state contains.
     answered_to: Index,
+    /// The last entry of the newest state that came from another copy.
+    adopted_to: Index,
     /// Size of the newest known state of the program, with its answers, in bytes.
     state_bytes: u64,
 }
@@ -81,7 +86,7 @@ impl Program {
 
     /// Remembers the leader of the present term. Called in every turn.
     pub(crate) fn note_leader(&mut self, core: &Core) {
-        self.known_leaders.note(core.term(), core.leader());
+        self.fatal.known_leaders.note(core.term(), core.leader());
     }
 
     /// Notes that the core has refused an entry with a decision of this leader.

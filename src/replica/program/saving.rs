@@ -57,13 +57,14 @@ impl Program {
         self.drop_open(snapshots, answers);
         let saved = state.take_program_state();
         snapshots.note_state(state.machine());
+        let known_leaders = mem::take(&mut self.fatal.known_leaders);
         *self = Program {
             is_run: true,
             progress: Progress { has_state: saved.is_some(), answered_to: state.applied(), ..Progress::default() },
             saving: mem::take(&mut self.saving),
-            known_leaders: mem::take(&mut self.known_leaders),
             ..Program::new(&self.limits)
         };
+        self.fatal.known_leaders = known_leaders;
         if let Some(saved) = saved.as_deref() {
             self.take_over(saved);
         }
@@ -80,7 +81,7 @@ impl Program {
         if let Some(pending) = &mut self.saving.pending {
             pending.is_outdated = true;
         }
-        (self.progress.answered_to, self.progress.has_state) = (upto, true);
+        (self.progress.answered_to, self.progress.adopted_to, self.progress.has_state) = (upto, upto, true);
         self.in_log.take_if(|in_log| in_log.last <= upto);
         self.digests.continue_after(upto);
         self.jobs.push(ProgramJob::Adopt { state, upto });
@@ -95,6 +96,7 @@ impl Program {
             self.saving.is_void = true;
         }
         self.open.clear();
+        self.held.forget_overdue();
         self.in_log = None;
     }
 

@@ -46,6 +46,11 @@ impl Replica {
         self.program.is_saving_for_stop(&self.core, &self.state, &self.snapshots)
     }
 
+    /// Whether the answer to a call waits for an `Input::Contacts`.
+    pub fn awaits_other_copies(&self) -> bool {
+        self.program.awaits_other_copies()
+    }
+
     pub fn is_leader(&self) -> bool {
         self.core.is_leader()
     }
