@@ -6,7 +6,7 @@ use std::time::Duration;
 use raftctl_client::view::ClusterReport;
 use raftctl_diagnostic::Failure;
 use raftctl_kv::api::MemberChange;
-use raftctl_raft::Config;
+use raftctl_raft::{Config, Index};
 
 use super::local::LocalCluster;
 use super::progress::Progress;
@@ -84,6 +84,12 @@ pub trait Operator: Membership {
     /// # Errors
     /// No other node becomes the leader in time.
     fn transfer_leadership(&self, to: Option<&str>) -> Result<String, Failure>;
+
+    /// Waits until this node has a snapshot with its program's state after `applied`, or says that it cannot take one.
+    ///
+    /// # Errors
+    /// The node does neither in time.
+    fn save_program(&self, node: &str, applied: Index) -> Result<(), Failure>;
 
     /// Waits until the cluster permits the stop of this node. It permits no other stop until the node is back.
     ///

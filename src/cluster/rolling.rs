@@ -85,6 +85,7 @@ pub fn restart(operator: &dyn Operator, nodes: Vec<String>, options: &RestartOpt
             continue;
         }
         let node = remaining.remove(place);
+        save_program(operator, &report, &node)?;
         let needs_permit = keeps_up(&report, &node) && may_stop(&report, &node);
         if needs_permit {
             operator.take_stop_permit(&node)?;
@@ -106,6 +107,15 @@ pub fn restart(operator: &dyn Operator, nodes: Vec<String>, options: &RestartOpt
 /// The user wants the work to end.
 pub fn check_interrupt(operator: &dyn Operator) -> Result<(), WorkError> {
     if operator.is_interrupted() { Err(WorkError::Interrupted) } else { Ok(()) }
+}
+
+/// A stop gives the user's program only seconds to save. Its next version would run the unsaved calls again.
+fn save_program(operator: &dyn Operator, report: &ClusterReport, node: &str) -> Result<(), WorkError> {
+    let is_running = report.programs.get(node).is_some_and(|program| !program.is_starting && program.down.is_none());
+    if let Some(applied) = member(report, node).and_then(|own| own.applied).filter(|_| is_running) {
+        operator.save_program(node, Index(applied))?;
+    }
+    Ok(())
 }
 
 /// The position of the node to restart next.

@@ -56,6 +56,10 @@ impl Operator for TestOperator<'_> {
         Err(unanswered(format!("transfer leadership to {to:?}")))
     }
 
+    fn save_program(&self, node: &str, _: raftctl_raft::Index) -> Result<(), Failure> {
+        Err(unanswered(format!("save the program of {node}")))
+    }
+
     fn take_stop_permit(&self, node: &str) -> Result<(), Failure> {
         Err(unanswered(format!("permit the stop of {node}")))
     }

@@ -156,7 +156,7 @@ fn pipe_calls_the_program_and_reads_from_it() {
     assert!(unknown.exit == 6 && unknown.stderr.contains("submit --settle"), "{unknown:?}");
 }
 
-/// The state is large, and the program needs longer to save it than a node without a program may take to stop.
+/// The state is large, and the program needs longer to save it than a stopping node waits.
 #[test]
 #[ignore = "thorough"]
 fn a_new_version_gets_no_old_call_although_the_state_is_large_and_slow_to_save() {
@@ -168,7 +168,7 @@ for line in sys.stdin:
     if "call" in request:
         total += int(sys.argv[1])
     elif "save" in request:
-        time.sleep(2)
+        time.sleep(8 if sys.argv[1] == "1" else 0)
         with open(request["save"], "w") as file:
             file.write(str(total) + "\n" + " " * (65 << 20))
     elif "load" in request:

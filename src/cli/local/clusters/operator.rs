@@ -7,6 +7,7 @@ use raftctl_admin::invitations::InvitationRequest;
 use raftctl_admin::permit::{self, PermitRequest, Purpose};
 use raftctl_backends::TOKEN_TTL;
 use raftctl_client::view::{ClusterReport, ClusterView};
+use raftctl_client::{Aim, Cause, ClientError};
 use raftctl_cluster::failures::unknown_member;
 use raftctl_cluster::local::{LocalCluster, LocalNode};
 use raftctl_cluster::newcomers::{Applicant, snapshot_problem};
@@ -19,7 +20,7 @@ use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::MemberChange;
 use raftctl_kv::api::problems::Gate;
 use raftctl_kv::codec::token::Token;
-use raftctl_raft::Config;
+use raftctl_raft::{Config, Index};
 
 use super::findings::Findings;
 use super::{ProgressPrinter, context_of, start_failure};
@@ -27,13 +28,16 @@ use crate::Context;
 use crate::connection::invitations::invite;
 use crate::connection::new_member::{Place, prepare};
 use crate::connection::shared_settings::change_shared;
-use crate::connection::{admin, leadership, members, status_report, stop_permit};
+use crate::connection::{admin, leadership, members, remote, status_report, stop_permit};
 use crate::targets::selection;
 use crate::terminal::progress::with_spinner;
 use crate::text::words::counted;
 
 /// Time to wait for the permit to stop a node.
 const PERMIT_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Time for a snapshot with the state of the user's program, which has a minute for each answer.
+const SAVE_TIMEOUT: Duration = Duration::from_secs(300);
 
 pub struct ClusterOperator<'a> {
     context: Context,
@@ -142,12 +146,29 @@ impl Operator for ClusterOperator<'_> {
     }
 
     fn leader(&self) -> Result<Option<String>, Failure> {
-        let report = leadership::find(&self.context, Some(crate::connection::remote::REQUEST_TIMEOUT))?;
+        let report = leadership::find(&self.context, Some(remote::REQUEST_TIMEOUT))?;
         Ok(report.map(|report| report.leader))
     }
 
     fn transfer_leadership(&self, to: Option<&str>) -> Result<String, Failure> {
         leadership::transfer_leadership(&self.context, to).map(|report| report.leader)
+    }
+
+    fn save_program(&self, node: &str, applied: Index) -> Result<(), Failure> {
+        let (what, timeout) = (format!("the snapshot of the program on {node}"), self.timeout_or(SAVE_TIMEOUT));
+        let save =
+            async |client: &mut raftctl_client::Client| match client.snapshot(applied, Aim::Anyone, timeout).await {
+                Ok(_) => Ok(()),
+                // Only another program can cure one that cannot save, so the restart must go on.
+                Err(error @ ClientError::Unavailable(Cause::Refused { .. })) => {
+                    self.context.printer.warning(format_args!("{node} will run earlier calls again: {error}"));
+                    Ok(())
+                }
+                Err(error) => Err(remote::failure(&what, &error).fix(same_command().with("--timeout", "1h"))),
+            };
+        with_spinner(&self.context, &format!("{node} is saving the state of its program"), || {
+            remote::request_with_client(&self.context, Some(node), &what, save)
+        })
     }
 
     fn take_stop_permit(&self, node: &str) -> Result<(), Failure> {

@@ -54,6 +54,10 @@ impl Operator for &Command<'_> {
         Ok(world.clusters[at].config.name_of(next))
     }
 
+    fn save_program(&self, _: &str, _: raftctl_raft::Index) -> Result<(), Failure> {
+        Ok(())
+    }
+
     fn take_stop_permit(&self, node: &str) -> Result<(), Failure> {
         self.take_permit(node, Purpose::Stop)
     }
