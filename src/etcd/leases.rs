@@ -152,7 +152,15 @@ impl Service {
         if !login.is_limited() && !now.as_ref().map_or(self.needs_users(), |view| view.users.is_some()) {
             return Ok(());
         }
-        self.state_from(now?.at).await?.permit(login, ids.iter().map(|id| Need::Lease(Access::Write, *id))).map(drop)
+        let needs = || ids.iter().map(|id| Need::Lease(Access::Write, *id));
+        let view = self.state_from(now?.at).await?.permit(login, needs())?;
+        let is_limited = login.is_limited() || leases::is_limiting(&view.content, login.user(view.users.as_deref())?);
+        // A lease without keys shows no owner, and this node may only lack the entries that gave it some.
+        if is_limited && ids.iter().any(|id| view.content.map().leases().keys_of(*id).next().is_none()) {
+            drop(view);
+            self.state(false).await?.permit(login, needs())?;
+        }
+        Ok(())
     }
 
     pub async fn time_to_live(
@@ -180,9 +188,10 @@ impl Service {
         self.check_capable(ENTRY_VERSION_OF_REQUESTS).await?;
         let view = self.state(false).await?.permit_all_leases(call.login)?;
         let header = Some(self.header(view.etcd_revision, view.term));
+        let user = call.login.user(view.users.as_deref())?.map(str::to_owned);
         let state = view.content;
         let is_long = ReadCost::new(state.map()).and_leases().is_long();
-        let all = self.compute(is_long, move || leases::all(&state)).await?;
+        let all = self.compute(is_long, move || leases::all(&state, user.as_deref())).await?;
         Ok(LeaseLeasesResponse { header, ..all })
     }
 }

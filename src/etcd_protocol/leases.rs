@@ -1,6 +1,6 @@
 //! Leases. Their times are whole seconds in this API.
 
-use raftctl_kv::state_machine::{LeaseId, StateMachine};
+use raftctl_kv::state_machine::{LeaseId, Need, StateMachine};
 
 use crate::messages::{LeaseLeasesResponse, LeaseStatus, LeaseTimeToLiveResponse};
 use crate::{Failure, signed};
@@ -37,12 +37,20 @@ pub fn time_to_live(machine: &StateMachine, id: i64, wants_keys: bool) -> LeaseT
     }
 }
 
-/// All leases in the order of their ends, without a header.
-pub fn all(machine: &StateMachine) -> LeaseLeasesResponse {
-    let mut leases: Vec<_> = machine.map().leases().with_their_ids().collect();
+/// All leases in the order of their ends, without a header. The id of a lease without keys is enough to revoke it, so
+/// a `user` who may not read all keys does not get those.
+pub fn all(machine: &StateMachine, user: Option<&str>) -> LeaseLeasesResponse {
+    let (table, sees_all) = (machine.map().leases(), !is_limiting(machine, user));
+    let shown = table.with_their_ids().filter(|(id, _)| sees_all || table.keys_of(*id).next().is_some());
+    let mut leases: Vec<_> = shown.collect();
     leases.sort_by_key(|(_, lease)| lease.ends_ms);
     let leases = leases.into_iter().map(|(id, _)| LeaseStatus { id: id.0 });
     LeaseLeasesResponse { header: None, leases: leases.collect() }
+}
+
+/// Whether the roles of this user keep it from some keys.
+pub fn is_limiting(machine: &StateMachine, user: Option<&str>) -> bool {
+    user.is_some_and(|name| !machine.user_allows(name, &Need::to_read_all()))
 }
 
 /// A time to live in whole seconds, rounded up: raftctl's own leases may have fractions.
@@ -52,7 +60,7 @@ pub fn seconds(ttl_ms: u64) -> i64 {
 
 #[cfg(test)]
 mod tests {
-    use raftctl_kv::state_machine::{Put, StoreRequest, Txn, TxnStep};
+    use raftctl_kv::state_machine::{Put, StoreRequest, Txn, TxnStep, UserChange};
 
     use super::super::testing::Store;
     use super::*;
@@ -63,6 +71,18 @@ mod tests {
         assert_eq!([granted_ttl(0, 500), granted_ttl(-5, 500), granted_ttl(1, 667)], [Ok(1), Ok(1), Ok(2)]);
         assert_eq!([granted_ttl(1, 1_000), granted_ttl(1, 5_000)], [Ok(2), Ok(8)]);
         assert_eq!([granted_ttl(TTL_MAX, 1), granted_ttl(TTL_MAX + 1, 1)], [Ok(TTL_MAX), Err(Failure::TTL_TOO_LARGE)]);
+    }
+
+    #[test]
+    fn a_limited_user_does_not_learn_the_ids_of_leases_without_keys() {
+        let mut store = Store::new();
+        let add = |name: &str| UserChange::AddUser { name: name.to_owned(), hash: Some(vec![1]) };
+        let make_root = UserChange::GrantRole { user: "root".to_owned(), role: "root".to_owned() };
+        for change in [add("root"), add("shop"), make_root, UserChange::TurnOn] {
+            store.request(&StoreRequest::ChangeUsers(change));
+        }
+        store.request(&StoreRequest::GrantLease { id: LeaseId(7), ttl_ms: 5_000 });
+        assert_eq!(["root", "shop"].map(|user| all(&store.0, Some(user)).leases.len()), [1, 0]);
     }
 
     #[test]
@@ -79,7 +99,11 @@ mod tests {
         for (id, ttl_ms) in [(1, 9_000), (2, 7_000)] {
             store.request(&StoreRequest::GrantLease { id: LeaseId(id), ttl_ms });
         }
-        assert_eq!(all(&store.0).leases, [-7, 2, 1].map(|id| LeaseStatus { id }), "the next one to end is the first");
+        assert_eq!(
+            all(&store.0, None).leases,
+            [-7, 2, 1].map(|id| LeaseStatus { id }),
+            "the next one to end is the first"
+        );
         let new = time_to_live(&store.0, 2, false);
         assert_eq!((new.ttl, new.granted_ttl), (6, 7), "as in etcd, right after the grant");
         let none = time_to_live(&store.0, 8, true);

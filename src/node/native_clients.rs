@@ -180,12 +180,22 @@ impl NativeClients {
     pub fn redact(&self, client: ClientId, response: &mut WireResponse) {
         let limited = || self.connections.get(&client).filter(|connection| connection.principal.is_limited());
         if let Some(facts) = &mut response.facts
-            && limited().is_some()
+            && let Some(connection) = limited()
         {
             // These steps have the names and prefixes of other clients.
             let codes = [Code::KnownClientExpiring.as_str(), Code::ClientCaExpiring.as_str()];
             for problem in facts.problems.iter_mut().filter(|problem| codes.contains(&problem.code)) {
                 problem.fix = "ask an admin, whose status shows the steps".to_owned();
+            }
+            let own = format!("client {} ", connection.principal.name);
+            let anonymous = [
+                (Code::QuotaFull, "the quota of a client is full"),
+                (Code::KnownClientExpiring, "the certificate of another client has expired, or expires soon"),
+            ];
+            for problem in facts.problems.iter_mut().filter(|problem| !problem.message.contains(&own)) {
+                if let Some((_, message)) = anonymous.iter().find(|(code, _)| code.as_str() == problem.code) {
+                    problem.message = (*message).to_owned();
+                }
             }
         }
         if let WireAnswer::Plain(Answer::Administered(AdministrationAnswer::Config { config, .. })) =
@@ -458,18 +468,26 @@ mod tests {
     }
 
     #[test]
-    fn a_limited_identity_does_not_see_the_prefixes_of_an_expiring_client() {
+    fn a_limited_identity_does_not_see_the_names_and_prefixes_of_other_clients() {
         use raftctl_kv::api::NodeFacts;
         use raftctl_kv::api::problems::{CLIENT_EXPIRES, Problem, Severity};
         for (prefixes, is_shown) in [(None, true), (Prefixes::new(["shop/"]).ok(), false)] {
             let (meter, mut clients) = (ClientMeter::default(), NativeClients::default());
             clients.add(ClientId(1), Principal::new(meter.counter("shop"), "shop".to_owned(), prefixes), false);
             let mut facts = NodeFacts::default();
-            facts.problems.push(Problem::new(CLIENT_EXPIRES, Severity::Warning, None, "", "--prefix=billing/"));
+            for (code, message, fix) in [
+                (CLIENT_EXPIRES, "the certificate of client shop expires", "--prefix=billing/"),
+                (CLIENT_EXPIRES, "the certificate of client billing expires", ""),
+                (Code::QuotaFull.as_str(), "the quotas of billing, shop are full", ""),
+            ] {
+                facts.problems.push(Problem::new(code, Severity::Warning, None, message, fix));
+            }
             let answer = WireAnswer::Plain(Answer::Refused(Refused::Busy));
             let mut response = WireResponse { id: 1, answer, facts: Some(Box::new(facts)) };
             clients.redact(ClientId(1), &mut response);
-            assert_eq!(response.facts.unwrap().problems[0].fix.contains("billing"), is_shown);
+            let problems = response.facts.unwrap().problems;
+            assert!(problems[0].message.contains("shop"));
+            assert!(problems.iter().all(|problem| format!("{problem:?}").contains("billing") == is_shown));
         }
     }
 }
