@@ -9,7 +9,7 @@ use raftctl_kv::codec::entry::{WriteKind, author_of};
 use raftctl_kv::state_machine::{ENTRY_VERSION_OF_AUTHORS, Verdict};
 use raftctl_raft::Time;
 use raftctl_replica::Replica;
-use raftctl_replica::serving::admit_user;
+use raftctl_replica::serving::{admit_user, must_await_users};
 use raftctl_replica::shares::{ConnectionQueues, Limited, cost_bytes};
 use raftctl_transport::ClientFlow;
 
@@ -148,8 +148,7 @@ fn judge_user(
     condition: &SharedCondition,
 ) -> Result<Verdict, Refused> {
     let is_write = matches!(scope, Scope::Command(_));
-    // The entries that a new leader has yet to apply may enable authentication, or add this user.
-    if is_write && replica.is_leader() && !replica.has_applied_present_term() {
+    if must_await_users(scope, replica) {
         return Err(Refused::Busy);
     }
     admit_user(scope, user, replica.machine()).map_err(|need| {

@@ -62,6 +62,8 @@ mod large_answer_tests;
 #[cfg(test)]
 mod large_entry_tests;
 #[cfg(test)]
+mod order_tests;
+#[cfg(test)]
 mod program_tests;
 #[cfg(test)]
 mod read_round_tests;

@@ -5,6 +5,8 @@ use raftctl_kv::codec::client::policy::{Policy, Scope, Senders};
 use raftctl_kv::state_machine::{Need, Prefixes, StateMachine, Verdict};
 use raftctl_raft::{Config, NodeId, may_have_authority_key};
 
+use crate::Replica;
+
 /// The holder of the certificate of a connection.
 #[derive(Clone, Copy, Debug)]
 pub enum Sender<'a> {
@@ -78,6 +80,13 @@ pub fn admit<'a>(
         (None, Senders::Leader) => Err(Denial::NotFromLeader),
         (None, _) => Err(Denial::NoMember),
     }
+}
+
+/// Whether a request that an etcd user may limit must be refused as busy. The entries that a new leader has yet to apply
+/// may enable authentication, or add that user.
+#[inline]
+pub fn must_await_users(scope: Scope<'_>, replica: &Replica) -> bool {
+    matches!(scope, Scope::Command(_)) && replica.is_leader() && !replica.has_applied_present_term()
 }
 
 /// Judges an admitted request of a client that is no admin by the etcd user with its name, if there is one. Returns

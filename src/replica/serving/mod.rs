@@ -6,6 +6,6 @@ mod freshness;
 #[cfg(test)]
 mod tests;
 
-pub use admission::{Denial, Sender, admit, admit_user};
+pub use admission::{Denial, Sender, admit, admit_user, must_await_users};
 pub use condition::{Condition, Monitor, Observations, Obstacle};
 pub use freshness::add_note;
