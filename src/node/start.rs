@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use raftctl_diagnostic::Code;
 use raftctl_observe::{Level, Log, LogOptions};
-use raftctl_raft::{Config, ENTRY_VERSION_NEWEST, Fault, Index, Lineage, NodeId, Rules, StorageId, Time};
+use raftctl_raft::{ClusterId, Config, ENTRY_VERSION_NEWEST, Fault, Index, Lineage, NodeId, Rules, StorageId, Time};
 use raftctl_replica::{Input, Limits, Replica, Setup};
 use raftctl_storage::disk::{DiskLock, RealDisk};
 use raftctl_storage::disk_space::{DiskSpace, SpaceThresholds};
@@ -29,6 +29,7 @@ use raftctl_transport::identity::{Identity, Subject, address_hosts, host_of};
 use raftctl_transport::{
     SharedPort, TcpPort, Transport, TransportEvent, TransportSetup, connection_threads, open_files,
 };
+use raftctl_witness::TrustedStores;
 use tokio::sync::{mpsc, watch};
 
 pub use self::error::NodeError;
@@ -380,10 +381,7 @@ async fn run_until_stopped(
         copies: Copies::of(lineage),
         retirement: Default::default(),
         noted_version,
-        witness: WitnessLink::new(
-            file.cluster_id,
-            layout::backup_stores(&options.dir, file.cluster_id).into_iter().next(),
-        ),
+        witness: witness_link(&options.dir, file.cluster_id),
         new_witness: NewWitness::default(),
     };
     event_loop.log.line(Level::Info, &event_loop.story.names().line());
@@ -421,6 +419,13 @@ fn introduce_itself(replica: &mut Replica, now: Time, file: &NodeFile, (lineage,
     replica.step(now, wall_ms(), Input::Started { node, lineage });
     replica.step(now, wall_ms(), Input::Serves { node, url });
     replica.step(now, wall_ms(), Input::Introduced { node, address, speaks });
+}
+
+fn witness_link(dir: &Path, cluster: ClusterId) -> WitnessLink {
+    // `recall_witness` reports a note that cannot be read.
+    let used_witness = NotedWitness::open(dir).1.unwrap_or_default().address;
+    let backup = layout::backup_stores(dir, cluster).into_iter().next();
+    WitnessLink::new(cluster, TrustedStores { backup, used_witness })
 }
 
 /// Tells the replica which version of the witness the node had seen (R146).

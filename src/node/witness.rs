@@ -15,7 +15,9 @@ use raftctl_raft::{
     ClusterId, Index, NodeId, Time, WitnessAnswer, WitnessDefect, WitnessId, WitnessRequest, WitnessState,
 };
 use raftctl_replica::Input;
-use raftctl_witness::{ANSWER_TIME_MAX, CHECK_PAUSE_MIN, Cause, WitnessAddress, WitnessError, WitnessStore};
+use raftctl_witness::{
+    ANSWER_TIME_MAX, CHECK_PAUSE_MIN, Cause, TrustedStores, WitnessAddress, WitnessError, WitnessStore,
+};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
@@ -36,8 +38,7 @@ const REFUSED_WRITE_COUNTS_FOR: Duration = Duration::from_secs(30);
 /// The witness that the configuration in force names, and what this node knows about it.
 pub struct WitnessLink {
     cluster: ClusterId,
-    /// `backup.to` in the settings of this node.
-    own_store: Option<String>,
+    trusted: TrustedStores,
     /// Empty without a witness.
     address: String,
     id: WitnessId,
@@ -100,10 +101,10 @@ pub enum WitnessNews {
 }
 
 impl WitnessLink {
-    pub fn new(cluster: ClusterId, own_store: Option<String>) -> WitnessLink {
+    pub fn new(cluster: ClusterId, trusted: TrustedStores) -> WitnessLink {
         WitnessLink {
             cluster,
-            own_store,
+            trusted,
             address: String::new(),
             id: WitnessId::NONE,
             store: None,
@@ -215,7 +216,7 @@ impl WitnessLink {
     }
 
     pub fn store_at(&self, address: &WitnessAddress) -> Result<WitnessStore, WitnessError> {
-        WitnessStore::open_on_node(address, self.cluster, self.own_store.as_deref())
+        WitnessStore::open_on_node(address, self.cluster, &self.trusted)
     }
 
     fn open(&mut self) -> Option<WitnessStore> {
@@ -401,7 +402,7 @@ mod tests {
 
     /// What `status` shows after a swap to `FREE`, and then the end of a check that has read `OWNED`.
     fn after_check(known: u64) -> WitnessFacts {
-        let mut link = WitnessLink::new(ClusterId::default(), None);
+        let mut link = WitnessLink::new(ClusterId::default(), TrustedStores::default());
         link.follow(("/mnt/share", OWNED.id), Some(NodeId(2)));
         let done = |request, answer| Done {
             address: "/mnt/share".to_owned(),
@@ -431,7 +432,7 @@ mod tests {
 
     /// A link of node 2 after a request that began and ended at `NOW`.
     fn link_after(request: WitnessRequest, result: Result<WitnessAnswer, Cause>) -> WitnessLink {
-        let mut link = WitnessLink::new(ClusterId::default(), None);
+        let mut link = WitnessLink::new(ClusterId::default(), TrustedStores::default());
         link.follow(("/mnt/share", OWNED.id), Some(NodeId(2)));
         link.check_at = NOW + CHECK_EVERY;
         link.note(NOW, &done(request, result), None);

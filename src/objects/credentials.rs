@@ -36,9 +36,15 @@ pub fn text_of(file: &Path) -> Result<String, StoreError> {
     Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n"))
 }
 
-/// The user and the password for etcd.
-pub fn login(file: &Path) -> Result<(String, String), StoreError> {
+/// The user and the password for etcd. With a `recipient`, the file must have that address as a line.
+pub fn login(file: &Path, recipient: Option<&str>) -> Result<(String, String), StoreError> {
     let text = text_of(file)?;
+    if recipient.is_some_and(|address| !lines(&text).skip(1).any(|line| line == address)) {
+        return Err(StoreError::Misconfigured {
+            because: format!("a node sends a password only to an address that {} lists", file.display()),
+            fix: "on both machines, add the whole address of the witness as a line below USER:PASSWORD".to_owned(),
+        });
+    }
     let pair = lines(&text).next().and_then(|line| line.split_once(':'));
     let (name, password) = pair.ok_or_else(|| unreadable(file, &"its first line is not USER:PASSWORD"))?;
     Ok((name.to_owned(), password.to_owned()))
@@ -124,7 +130,7 @@ pub(crate) mod tests {
     #[test]
     fn a_login_is_read_however_it_was_saved() {
         for bytes in saved("raft:a:b #c\n").into_iter().chain(saved("\n# for the witness\nraft:a:b #c")) {
-            assert_eq!(with_file(&bytes, login), Ok(("raft".to_owned(), "a:b #c".to_owned())));
+            assert_eq!(with_file(&bytes, |file| login(file, None)), Ok(("raft".to_owned(), "a:b #c".to_owned())));
         }
     }
 }

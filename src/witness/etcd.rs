@@ -50,6 +50,8 @@ pub(crate) struct Etcd {
     answering: Arc<AtomicUsize>,
     /// The last login, which saves a request and the hashing of the password.
     session: Arc<Mutex<Option<Session>>>,
+    /// The address that the file with the password must list; none if the address is trusted.
+    pub recipient: Option<String>,
 }
 
 struct Session {
@@ -68,7 +70,14 @@ impl core::fmt::Debug for Session {
 impl Etcd {
     pub(crate) fn open(place: &EtcdPlace, cluster: ClusterId) -> Result<Etcd, Cause> {
         let tls = place.tls.as_ref().map(TlsFiles::load).transpose()?;
-        Ok(Etcd { place: place.clone(), tls, cluster, answering: Arc::default(), session: Arc::default() })
+        Ok(Etcd {
+            place: place.clone(),
+            tls,
+            cluster,
+            answering: Arc::default(),
+            session: Arc::default(),
+            recipient: None,
+        })
     }
 
     pub(crate) async fn read(&self, suffix: &str) -> Result<Option<ObjectVersion>, Cause> {
@@ -135,7 +144,8 @@ impl Etcd {
 
     async fn call_node(&self, node: &str, method: &str, request: &Value) -> Result<Value, Cause> {
         let Some(file) = self.place.credentials.clone() else { return self.post(node, method, request, None).await };
-        let login = on_own_thread(move || login(&file)).await??;
+        let recipient = self.recipient.clone();
+        let login = on_own_thread(move || login(&file, recipient.as_deref())).await??;
         let session = || self.session.lock().expect("no holder of the lock panics");
         let known =
             session().as_ref().filter(|one| one.node == node && one.login == login).map(|one| one.token.clone());
@@ -190,7 +200,7 @@ impl Etcd {
             }
             (StatusCode::BAD_REQUEST | StatusCode::UNAUTHORIZED, _, _) if self.place.credentials.is_none() => {
                 "if the store has authentication enabled, add `credentials=FILE` to the address, with a line \
-                 USER:PASSWORD in that file"
+                 USER:PASSWORD in that file, and the address below it"
             }
             // Both answer 400 if the user or the password is wrong or missing.
             (StatusCode::BAD_REQUEST | StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN, _, _) => {

@@ -140,6 +140,15 @@ impl WitnessError {
     }
 }
 
+/// The addresses that already get secrets of a node.
+#[derive(Clone, Debug, Default)]
+pub struct TrustedStores {
+    /// `backup.to` in its own settings.
+    pub backup: Option<String>,
+    /// The witness that it had read before its start; empty if there is none. An upgrade must not cut it off from that.
+    pub used_witness: String,
+}
+
 /// The witness of one cluster.
 #[derive(Clone, Debug)]
 pub struct WitnessStore {
@@ -163,21 +172,25 @@ impl WitnessStore {
         Ok(WitnessStore { address: address.clone(), cluster, store })
     }
 
-    /// `open` for a node, whose own settings name `own_store` for its backup.
+    /// `open` for a node. Any admin can name a witness, so its secrets go only where the operator of its machine allows.
     ///
     /// # Errors
     /// As `open`; or a server that only an admin has named would get the node's tokens.
     pub fn open_on_node(
         address: &WitnessAddress,
         cluster: ClusterId,
-        own_store: Option<&str>,
+        trusted: &TrustedStores,
     ) -> Result<WitnessStore, WitnessError> {
         if let Place::Cloud(place) = &address.place {
-            let own = own_store.and_then(|own| raftctl_objects::place::Place::parse(own).ok());
+            let own = trusted.backup.as_deref().and_then(|own| raftctl_objects::place::Place::parse(own).ok());
             let checked = place.check_recipient(own.as_ref());
             checked.map_err(|error| WitnessError { address: address.to_string(), cause: error.into() })?;
         }
-        WitnessStore::open(address, cluster)
+        let mut opened = WitnessStore::open(address, cluster)?;
+        if let Store::Etcd(etcd) = &mut opened.store {
+            etcd.recipient = Some(address.to_string()).filter(|address| *address != trusted.used_witness);
+        }
+        Ok(opened)
     }
 
     /// Waits for a login that needs a person, which may take longer than a request may.

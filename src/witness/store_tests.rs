@@ -229,6 +229,21 @@ async fn a_login_to_etcd_is_used_until_it_has_expired() {
 }
 
 #[tokio::test]
+async fn a_node_sends_a_password_only_to_an_address_that_its_file_lists_or_that_it_has_used() {
+    let (folder, store) = (tempfile::tempdir().expect("there is room"), Arc::default());
+    let file = folder.path().join("login");
+    let address = format!("etcd://{}/key?credentials={}", MockEtcd::serve(&store).await, file.display());
+    let other = address.replace("/key", "/other");
+    for (listed, used, logins) in [("", "", 0), (&*other, &*other, 0), (&*address, "", 1), ("", &*address, 2)] {
+        std::fs::write(&file, format!("raft:SESAME\n{listed}\n")).expect("there is room");
+        let trusted = TrustedStores { backup: None, used_witness: used.to_owned() };
+        let witness = WitnessStore::open_on_node(&address.parse().expect("it is valid"), ClusterId(7), &trusted);
+        assert_eq!(write(&witness.expect("it is plain"), "one").await.is_ok(), logins > 0);
+        assert_eq!(store.lock().expect("no test panics here").logins, logins);
+    }
+}
+
+#[tokio::test]
 async fn refusals_of_etcd_in_plain_text_are_quoted() {
     for (status, text, fix) in [
         (StatusCode::BAD_REQUEST, "Client sent an HTTP request to an HTTPS server.", "etcds://"),
