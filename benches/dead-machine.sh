@@ -41,7 +41,8 @@ term() { client status -o json | sed -n 's/^  "term": \([0-9]*\).*/\1/p'; }
 node 1 node --bootstrap --name n1
 for host in 2 3; do
     until_voters $((host - 1))
-    node "$host" join "$(client token create --name "n$host" 2>/dev/null)"
+    client token create --name "n$host" >"$RAFTCTL_HOME/token$host" 2>/dev/null
+    node "$host" join "@$RAFTCTL_HOME/token$host"
 done
 until_voters 3
 

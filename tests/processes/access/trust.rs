@@ -241,10 +241,10 @@ fn a_token_admits_one_node_once_and_tells_nobody_why_it_does_not() {
         assert_eq!(cause(refused), cause(&guess));
     }
     // The advice fits the cause: another token like this one would not help.
-    let another = create(&[]);
+    let another = home.token(&[]);
     let directory = home.0.path().join("joined/f").display().to_string();
     let place = ["--prepare", "--listen", "127.0.0.1:0", "--data-dir", &directory];
-    let taken = home.run(&[&["join", another.trim(), "--name", "n1"], &place[..]].concat());
+    let taken = home.run(&[&["join", &another, "--name", "n1"], &place[..]].concat());
     let advice = ["token create --replace n1", "another --name"].map(|one| taken.stderr.contains(one));
     assert!(taken.exit == 5 && advice == [true; 2], "{taken:?}");
     impostor_gets_nothing(&home, &create(&[]));

@@ -142,13 +142,11 @@ fn a_leader_with_a_wrong_advertised_address_is_reported_and_replaced() {
 fn a_machine_that_is_built_anew_keeps_its_name_and_one_that_was_removed_does_not_join_in_silence() {
     let home = Home::up(&[]);
     home.ok(&["cluster", "kill", "n3"]);
-    let token = home.ok(&["token", "create", "--replace", "n3"]).stdout;
+    let token = home.token(&["--replace", "n3"]);
     let place = home.0.path().join("rebuilt");
     let rebuilt = place.to_str().expect("temporary paths are UTF-8");
-    let _node = Running::start(
-        &home,
-        &["join", token.trim(), "--name", "n3", "--listen", "127.0.0.1:0", "--data-dir", rebuilt],
-    );
+    let _node =
+        Running::start(&home, &["join", &token, "--name", "n3", "--listen", "127.0.0.1:0", "--data-dir", rebuilt]);
     let status = wait_for("the new n3 takes the place of the old one", || {
         let members = home.json(&["member", "list"])["members"].clone();
         // The old n3 is number 3, and stays a voter until the new one is.
@@ -165,8 +163,8 @@ fn a_machine_that_is_built_anew_keeps_its_name_and_one_that_was_removed_does_not
     assert_eq!(home.run(&["node", "--data-dir", old]).exit, 0, "it is told that it was removed");
     let status = home.json(&["status"]);
     assert!(["n1", "n2", "n3"].iter().all(|node| !has_problem(&status, "E0710", node)), "no alarm: {status}");
-    let token = home.ok(&["token", "create"]).stdout;
-    let refused = home.run(&["join", token.trim(), "--data-dir", old]);
+    let token = home.token(&[]);
+    let refused = home.run(&["join", &token, "--data-dir", old]);
     assert!(refused.exit == 2 && refused.stderr.contains("error[E0614]"), "{refused:?}");
 }
 
@@ -177,8 +175,8 @@ fn a_machine_that_is_built_anew_keeps_its_name_and_one_that_was_removed_does_not
 #[test]
 fn nobody_joins_at_an_address_for_nobody_or_in_the_place_of_another_node() {
     let (home, there) = (Home::alone(&[]), Home::alone(&[]));
-    let token = home.ok(&["token", "create"]).stdout;
-    let (token, address) = (token.trim(), free_address());
+    let token = home.token(&[]);
+    let (token, address) = (token.as_str(), free_address());
     let (_, port) = address.split_once(':').expect("host and port");
     for wrong in [format!("0.0.0.0:{port}"), format!("[::]:{port}")] {
         let refused = there.run(&["join", token, "--prepare", "--listen", &wrong]);
@@ -199,10 +197,10 @@ fn nobody_joins_at_an_address_for_nobody_or_in_the_place_of_another_node() {
     assert!(!refused.stderr.contains("still a member"), "its place in the cluster is given up: {refused:?}");
     assert!(other.join("data").exists(), "the other cluster's node stays");
 
-    let (token, place) = (home.ok(&["token", "create"]).stdout, there.0.path().join("apart"));
+    let (token, place) = (home.token(&[]), there.0.path().join("apart"));
     let place = place.to_str().expect("temporary paths are UTF-8");
     let listen = format!("0.0.0.0:{port}");
-    there.ok(&["join", token.trim(), "--prepare", "--data-dir", place, "--listen", &listen, "--advertise", &address]);
+    there.ok(&["join", &token, "--prepare", "--data-dir", place, "--listen", &listen, "--advertise", &address]);
     assert_eq!(home.json(&["member", "list"])["members"][1]["address"], json!(address));
 }
 

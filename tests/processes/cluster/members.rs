@@ -82,8 +82,10 @@ fn a_rolling_restart_is_noticed_by_no_client_and_refused_when_nobody_can_be_spar
 fn a_machine_whose_node_has_joined_sees_the_whole_cluster() {
     let (home, there) = (Home::alone(&[]), Home::new());
     home.ok(&["submit", "put", "colour", "green"]);
-    let token = home.ok(&["token", "create"]).stdout;
-    let join = ["join", token.trim(), "--prepare", "--etcd-name", "etcd.example"];
+    let visible = there.run(&["join", home.ok(&["token", "create"]).stdout.trim()]);
+    assert!(visible.exit == 2 && visible.stderr.contains("raftctl join -"), "{visible:?}");
+    let token = home.token(&[]);
+    let join = ["join", &token, "--prepare", "--etcd-name", "etcd.example"];
     let joined = there.json(&[&join[..], &["--learner", "--name", "n2", "--listen", "127.0.0.1:0"]].concat());
     let place = joined["data_dir"].as_str().expect("a path");
     assert!(there.ok(&["config", "view", "--data-dir", place]).stdout.contains("etcd.example"));

@@ -267,7 +267,7 @@ fn the_advice_of_a_dry_run_changes_no_cluster() {
 }
 
 #[test]
-fn join_warns_of_a_visible_token_only_if_it_got_one() {
+fn join_speaks_of_a_visible_token_only_if_it_got_one() {
     let ran = Home::new().run(&["join", "127.0.0.1:7101", "--learner"]);
     assert!(!ran.stderr.contains("warning") && ran.stderr.contains("raftctl join - --learner"), "{ran:?}");
 }

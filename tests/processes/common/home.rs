@@ -32,6 +32,13 @@ impl Home {
         Home::with_nodes("1", options)
     }
 
+    /// Creates a token with these options, and returns the argument with which `join` reads it.
+    pub fn token(&self, options: &[&str]) -> String {
+        let file = tempfile::Builder::new().prefix(".token").tempfile_in(self.0.path()).expect("there is room");
+        fs::write(file.path(), self.ok(&[&["token", "create"], options].concat()).stdout).expect("there is room");
+        format!("@{}", file.keep().expect("it exists").1.display())
+    }
+
     fn with_nodes(nodes: &str, options: &[&str]) -> Home {
         let home = Home::new();
         home.ok(&[&["cluster", "up", "-d", "--nodes", nodes], options].concat());

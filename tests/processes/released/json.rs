@@ -26,18 +26,18 @@ fn every_json_document_has_the_fields_it_had() {
         home.ok(&[&["submit"], write].concat());
     }
     let text = released("json-fields.txt");
-    let (mut open, mut token, mut missing) = (pipe(&home, &[]), String::new(), Vec::new());
+    let (mut open, mut missing) = (pipe(&home, &[]), Vec::new());
     for (asked, fields) in asked(&text) {
         let documents = match asked.strip_prefix("pipe ") {
             Some(request) => lines_of_a_pipe(&mut open, request),
             None if asked == "pipe" => answers_of_a_pipe(&home),
-            None => documents(&home, &asked.replace("TOKEN", &token)),
+            None => documents(&home, &asked.replace("TOKEN", "@.token")),
         };
         let mut found = BTreeSet::new();
         documents.iter().for_each(|document| collect("", document, &mut found));
         missing.extend(fields.iter().filter(|field| !found.contains(**field)).map(|field| format!("{asked}: {field}")));
         if let Some(given) = documents[0]["token"].as_str() {
-            given.clone_into(&mut token);
+            std::fs::write(home.0.path().join(".token"), given).expect("there is room");
         }
     }
     assert!(missing.is_empty(), "these fields were there once:\n{}", missing.join("\n"));

@@ -41,7 +41,7 @@ The node joins as a learner and becomes a voter automatically once it has caught
 `raftctl node --data-dir DIR`. If the directory has already joined, its node is simply started, at the addresses given.
 A token for another cluster is then refused.")]
 pub struct Args {
-    /// Token printed by `token create`: `-` reads it from stdin, @FILE from a file
+    /// Where the token of `token create` is: `-` for stdin, or @FILE
     #[arg(value_name = "TOKEN")]
     pub token: String,
 
@@ -113,7 +113,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         }
         return node_process::run(context, dir.to_path_buf(), Supervision::None, ENTRY_VERSION_NEWEST);
     }
-    let token = read_token(context, &arguments.token)?;
+    let token = read_token(&arguments.token)?;
     let place = Place {
         name: arguments.name.clone(),
         listen: arguments.listen,
@@ -175,7 +175,7 @@ fn print_document(
     context.printer.flush()
 }
 
-fn read_token(context: &Context, source: &str) -> Result<Token, Failure> {
+fn read_token(source: &str) -> Result<Token, Failure> {
     let wrong = |because: &(dyn std::error::Error + 'static)| {
         Failure::new(Code::InvalidToken, "invalid token")
             .because(because)
@@ -192,16 +192,13 @@ fn read_token(context: &Context, source: &str) -> Result<Token, Failure> {
                 .exit(Exit::Failed),
         })?,
         None => {
-            let token = source.parse().map_err(|error| {
-                wrong(&error).or_try((
-                    "a token has the addresses of the members; pass it on stdin: ",
-                    same_command().with("token", "-"),
-                ))
+            let on_stdin = || same_command().with("token", "-");
+            let token: Token = source.parse().map_err(|error| {
+                wrong(&error).or_try(("a token has the addresses of the members; pass it on stdin: ", on_stdin()))
             })?;
-            context
-                .printer
-                .warning("other users of this machine can see the token while this command runs; use `join -` to read it from stdin");
-            return Ok(token);
+            return Err(Failure::new(Code::Usage, "a token cannot be passed as an argument")
+                .cause("other users of this machine can see it there, and could join as a voter")
+                .fix((format!("revoke the token {}, and pass a new one on stdin: ", token.id), on_stdin())));
         }
     };
     text.parse().map_err(|error| wrong(&error))
@@ -236,14 +233,12 @@ fn read_token_text(source: impl std::io::Read) -> std::io::Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::arguments::{Environment, GlobalArguments};
 
     #[test]
     fn a_token_that_cannot_be_read_is_not_taken_for_a_wrong_one() {
-        let context = Context::new(GlobalArguments::default(), Environment::default());
         let folder = tempfile::tempdir().unwrap();
         let refused = |name: &str| {
-            let failure = read_token(&context, &format!("@{}", folder.path().join(name).display())).unwrap_err();
+            let failure = read_token(&format!("@{}", folder.path().join(name).display())).unwrap_err();
             (failure.code, failure.exit)
         };
         std::fs::write(folder.path().join("bytes"), [0xff, 0xfe, 0xfd]).unwrap();
