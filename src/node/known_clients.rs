@@ -2,7 +2,7 @@
 //! `api::clients` has the rules of the list.
 
 use core::time::Duration;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
@@ -196,6 +196,8 @@ impl EventLoop {
         report.certificates = self.known_clients();
         report.expiries = self.expiries();
         let known = &principals.list.0.borrow().known;
+        let accepted: BTreeSet<_> = report.certificates.iter().map(KnownClient::id).collect();
+        report.locked_out = known.current(now_s()).filter(|one| !accepted.contains(&one.id())).cloned().collect();
         report.is_full = known.certificates.len().max(known.others.len()) >= CLIENTS_MAX;
         report.loads = principals.meter.loads();
         report.inherited_hosts = self.membership.access.identity().inherited_hosts();

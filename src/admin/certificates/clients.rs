@@ -5,7 +5,7 @@ use std::time::Duration;
 use raftctl_client::ClientError;
 use raftctl_kv::api::clients::{CLIENTS_MAX, KnownClient, KnownClients};
 use raftctl_kv::api::expiries::{self, Expiry};
-use raftctl_raft::{Config, NodeId};
+use raftctl_raft::{Config, NodeId, quorum};
 
 use super::{Access, Session};
 use crate::Admin;
@@ -17,6 +17,8 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 pub struct ClientList {
     /// In the order of their expiry.
     pub clients: Vec<KnownClient>,
+    /// Certificates that the cluster no longer accepts, once for each member that knows them.
+    pub locked_out: Vec<KnownClient>,
     /// Everything that expires, as far as the members report it.
     pub expiries: Vec<Expiry>,
     /// Reasons why further clients may be missing.
@@ -44,14 +46,25 @@ pub struct Lockout {
 }
 
 impl Admin<'_> {
-    /// The clients that the members in this configuration know, for a look at their rights.
+    /// The clients that the members in this configuration know, for a look at their rights. A silent minority leaves
+    /// no gap: the leader that issues a certificate is connected to a majority, and sends it its list at once.
     pub async fn clients_known_in(&mut self, config: &Config) -> ClientList {
         // The signing CA only decides between certificates with equal rights.
-        self.known_clients(&ids_and_names(config), "").await
+        self.merge_lists(&ids_and_names(config), "", |silent| !has_majority(config, silent)).await
     }
 
     /// Merges the lists of these members. `signing` is the name of the CA that signs now.
     pub async fn known_clients(&mut self, members: &[(NodeId, String)], signing: &str) -> ClientList {
+        self.merge_lists(members, signing, |_| false).await
+    }
+
+    /// `may_miss`: whether the others know all that these silent members know.
+    async fn merge_lists(
+        &mut self,
+        members: &[(NodeId, String)],
+        signing: &str,
+        may_miss: impl Fn(&[NodeId]) -> bool,
+    ) -> ClientList {
         let ids: Vec<NodeId> = members.iter().map(|(id, _)| *id).collect();
         let timeout = self.timeout_or(TIMEOUT).min(5 * TIMEOUT);
         let reports = self.client().client_reports(&ids, timeout).await;
@@ -59,10 +72,13 @@ impl Admin<'_> {
         let mut expiries = Vec::new();
         let mut gaps = Vec::new();
         let now_s = jiff::Timestamp::now().as_second();
-        let has_failed = reports.iter().any(|report| match report {
-            Ok(report) => report.is_full,
-            Err(error) => !matches!(error, ClientError::Invalid { .. } | ClientError::Forbidden { .. }),
-        });
+        let mut locked_out = Vec::new();
+        let is_silence =
+            |error: &ClientError| !matches!(error, ClientError::Invalid { .. } | ClientError::Forbidden { .. });
+        let silent = ids.iter().zip(&reports).filter(|(_, report)| report.as_ref().is_err_and(is_silence));
+        let silent: Vec<NodeId> = silent.map(|(id, _)| *id).collect();
+        let lacks_answers = !silent.is_empty() && !may_miss(&silent);
+        let has_failed = lacks_answers || reports.iter().flatten().any(|report| report.is_full);
         let inherited = || reports.iter().flatten().map(|report| &report.inherited_hosts);
         let mut inherited_hosts = inherited().next().cloned().unwrap_or_default();
         inherited_hosts.retain(|host| inherited().all(|hosts| hosts.contains(host)));
@@ -71,19 +87,21 @@ impl Admin<'_> {
                 Ok(report) => {
                     gaps.extend(report.is_full.then(|| format!("{name} keeps only {CLIENTS_MAX} certificates")));
                     expiries.extend(report.expiries);
+                    locked_out.extend(report.locked_out);
                     for certificate in report.certificates {
                         merged.add(certificate, signing, now_s);
                     }
                 }
                 Err(ClientError::Invalid { .. }) => gaps.push(format!("{name} runs a version that keeps no list")),
                 Err(ClientError::Forbidden { .. }) => gaps.push("this identity may not list them".to_owned()),
-                Err(_) => gaps.push(format!("{name} does not answer")),
+                Err(_) => gaps.extend(lacks_answers.then(|| format!("{name} does not answer"))),
             }
         }
         gaps.extend(members.is_empty().then(|| "no member answers".to_owned()));
         gaps.dedup();
         ClientList {
             clients: merged.certificates,
+            locked_out,
             expiries: expiries::merged(expiries),
             gaps,
             has_failed,
@@ -115,6 +133,11 @@ impl<A: Access> Session<'_, A> {
     }
 }
 
+/// Whether these nodes could have committed an entry of which no other voter knows.
+fn has_majority(config: &Config, nodes: &[NodeId]) -> bool {
+    quorum::reached(config, None, |voter| nodes.contains(&voter))
+}
+
 fn ids_and_names(config: &Config) -> Vec<(NodeId, String)> {
     config.members.iter().map(|member| (member.id, member.name.clone())).collect()
 }
@@ -131,6 +154,14 @@ fn locked_out(known: &[KnownClient], signing: &str, own_serial: &str) -> Vec<Loc
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_silent_majority_can_hide_a_client() {
+        let ids = |numbers: &[u64]| Vec::from_iter(numbers.iter().copied().map(NodeId));
+        let hides = |voters, silent| has_majority(&Config { voters: ids(voters), ..Config::default() }, &ids(silent));
+        assert!(!hides(&[1, 2, 3], &[3, 4]) && !hides(&[1, 2], &[2]));
+        assert!(hides(&[1, 2, 3], &[2, 3]) && hides(&[1], &[1]));
+    }
 
     #[test]
     fn certificates_of_the_old_authority_are_locked_out_except_the_own_one() {

@@ -100,12 +100,13 @@ impl Admin<'_> {
         let mut known = self.clients_known_in(config).await;
         known.clients.retain(|earlier| earlier.name == name);
         known.clients.sort_by_key(|earlier| earlier.issued_s);
-        let doubt = if config.trust.revoked.iter().any(|revoked| revoked.name == name) {
-            Some("the cluster does not list revoked certificates".to_owned())
-        } else {
-            (!known.gaps.is_empty()).then(|| known.gaps.join(", "))
-        };
-        Earlier { rights: known.clients.iter().map(Rights::of_known).collect(), doubt }
+        let locked_out = known.locked_out.iter().filter(|earlier| earlier.name == name);
+        Earlier {
+            rights: known.clients.iter().map(Rights::of_known).collect(),
+            ended: locked_out.max_by_key(|earlier| earlier.issued_s).map(Rights::of_known),
+            has_existed: config.trust.revoked.iter().any(|revoked| revoked.name == name),
+            gaps: known.gaps,
+        }
     }
 
     /// Makes all existing client certificates with this name invalid.

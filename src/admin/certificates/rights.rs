@@ -29,8 +29,12 @@ pub struct Grant {
 pub struct Earlier {
     /// The newest comes last.
     pub rights: Vec<Rights>,
-    /// Why the name may have had a certificate although `rights` is empty.
-    pub doubt: Option<String>,
+    /// Those of the newest certificate that no longer works, for example after a revocation.
+    pub ended: Option<Rights>,
+    /// Whether anything else shows that the name has had a certificate.
+    pub has_existed: bool,
+    /// As in `ClientList`.
+    pub gaps: Vec<String>,
 }
 
 impl AskedRights {
@@ -75,12 +79,13 @@ fn undeclared(name: &str, declarations: &Declarations) -> Failure {
 impl Earlier {
     /// The newest earlier rights that allow less than `new` in some respect.
     pub fn narrower_than(&self, new: &Rights) -> Option<&Rights> {
-        self.rights.iter().rfind(|earlier| !new.beyond(earlier).is_empty())
+        let ended = self.ended.iter().filter(|_| self.rights.is_empty());
+        ended.chain(&self.rights).rfind(|earlier| !new.beyond(earlier).is_empty())
     }
 
-    /// Why nothing can be compared, although there may have been an earlier certificate.
-    pub fn unknown_because(&self) -> Option<&str> {
-        self.doubt.as_deref().filter(|_| self.rights.is_empty())
+    /// Whether nothing can be compared, although there was an earlier certificate.
+    pub fn is_unknown(&self) -> bool {
+        self.has_existed && self.rights.is_empty() && self.ended.is_none()
     }
 }
 
@@ -139,9 +144,20 @@ mod tests {
     #[test]
     fn a_wide_certificate_that_was_issued_by_mistake_does_not_hide_the_limit() {
         let wide = rights(Client, &[], false);
-        let earlier = Earlier { rights: vec![rights(Client, &["shop/"], false), wide.clone()], doubt: None };
+        let earlier = Earlier { rights: vec![rights(Client, &["shop/"], false), wide.clone()], ..Earlier::default() };
         assert_eq!(earlier.narrower_than(&wide).unwrap().prefixes, ["shop/"]);
         assert_eq!(Earlier::default().narrower_than(&wide), None);
+    }
+
+    #[test]
+    fn a_revoked_certificate_counts_until_the_name_has_a_new_one() {
+        let (narrow, wide) = (rights(Client, &["shop/"], false), rights(Client, &[], false));
+        let mut earlier = Earlier { has_existed: true, ..Earlier::default() };
+        assert!(earlier.is_unknown());
+        earlier.ended = Some(narrow.clone());
+        assert!(!earlier.is_unknown() && earlier.narrower_than(&wide) == Some(&narrow));
+        earlier.rights.push(wide.clone());
+        assert_eq!(earlier.narrower_than(&wide), None);
     }
 
     #[test]

@@ -142,6 +142,9 @@ impl QuotaUse {
 pub struct ClientReport {
     /// Without revoked certificates, and without those of a CA that is no longer trusted.
     pub certificates: Vec<KnownClient>,
+    /// Those that `certificates` leaves out, with the rights that they were issued with. Empty before version 0.7.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub locked_out: Vec<KnownClient>,
     /// Whether the node has reached `CLIENTS_MAX`, and may have dropped certificates.
     pub is_full: bool,
     pub loads: Vec<ClientLoad>,

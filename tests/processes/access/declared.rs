@@ -184,3 +184,13 @@ fn a_star_in_a_prefix_is_explained_where_it_is_declared_and_where_it_refuses_a_k
     assert_prints(&mut shell, "raftctl config set 'clients.web={role: reader, prefixes: [web*]}'", "`web*` is one");
     assert_prints(&mut shell, "raftctl cert issue --name shop; raftctl get shop/a --identity shop", "not a wildcard");
 }
+
+#[test]
+fn an_export_is_complete_without_a_silent_minority() {
+    let home = Home::alone(&[]);
+    let mut shell = home.reader();
+    shell.ok("raftctl token create | raftctl join - --prepare --learner --name n2 --listen 127.0.0.1:0 --data-dir n2");
+    shell.ok("raftctl cert issue --role reader --name web");
+    let said = shell.ok("raftctl config export --timeout 2s");
+    assert!(said.contains("role: reader") && !said.contains("may be missing"), "{said}");
+}

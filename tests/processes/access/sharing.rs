@@ -332,7 +332,10 @@ fn a_name_never_gains_rights_without_a_confirmation() {
     }
     shell.ok("issue --role admin --yes");
     shell.ok(r#"offline() { issue --ca "$RAFTCTL_HOME/demo/nodes/n1/identity" "$@"; }; rm -r new"#);
-    assert_prints(&mut shell, "offline --role reader", "cannot check");
+    assert_prints(&mut shell, "offline --role reader", "not confirmed: give shop the role reader for all keys");
+    shell.ok("test ! -e new && offline --role reader --yes");
     assert_prints(&mut shell, "offline --role client", "not confirmed: give shop more");
-    assert_prints(&mut shell, "rm -r new; raftctl cert revoke shop; issue --role client", "cannot check");
+    shell.ok("issue() { raftctl cert issue --name web --out - \"$@\" >/dev/null; }; issue --role client --prefix web/");
+    assert_prints(&mut shell, "raftctl cert revoke web; issue --role client", "not confirmed: give web more");
+    shell.ok("issue --role client --prefix web/");
 }

@@ -45,7 +45,7 @@ Examples:
 
 A client that is declared under `clients:` in the cluster file has the rights of its declaration, also when that changes,
 and its identity is renewable. Options can give it less, but never more. For any other name, the rights come only from
-the options, and the command asks if they exceed those of an earlier certificate of NAME.
+the options, and the command asks if they may exceed those of an earlier certificate of NAME.
 
 A reader can read, a client can also write, and an admin can also change the cluster. The private key is created on
 this machine and stays in DIR. With --ca and --role, no cluster is contacted: anyone who can read a voter's identity, or
@@ -211,21 +211,21 @@ fn issue(context: &Context, arguments: &Args, name: &str, place: &Path) -> Resul
     let asked = asked_rights(context, arguments)?;
     if let (Some(directory), Some(_)) = (&arguments.ca, asked.role) {
         let grant = asked.grant(name, &Declarations::default())?;
-        let mut earlier = Earlier::default();
-        confirm_more_rights(context, arguments, name, place, &grant.rights, &mut earlier)?;
+        // Only the identity shows the cluster of this CA. Nobody has it until it is saved.
         let identity = Order::new(arguments, name, &grant).sign_with(directory)?;
+        let has_existed = was_issued_here(context, identity.cluster(), name);
+        let mut earlier = Earlier { has_existed, ..Earlier::default() };
+        confirm_more_rights(context, arguments, name, place, &grant.rights, &mut earlier)?;
         if grant.rights.limit().is_some() {
             context
                 .printer
                 .note("nodes before 0.3.0 reject this identity, and an etcd port without TLS does not limit it");
         }
-        let is_known = was_issued_here(context, identity.cluster(), name);
-        let doubt = "with --ca, no cluster is asked for earlier certificates";
-        if !is_known {
-            context.printer.note(format_args!("{doubt}, so their rights were not compared with these"));
+        if !has_existed {
+            context.printer.note(
+                "with --ca, no cluster is asked for earlier certificates, so their rights were not compared with these",
+            );
         }
-        earlier.doubt = is_known.then(|| doubt.to_owned());
-        warn_of_unknown_rights(context, name, &grant.rights, &earlier);
         return Ok((identity, None));
     }
     remote::request_with_client(context, None, "the certificate", async |client| {
@@ -234,6 +234,7 @@ fn issue(context: &Context, arguments: &Args, name: &str, place: &Path) -> Resul
         refuse_limited_admin(grant.rights.role, arguments)?;
         let mut earlier = admin::of(context, client).earlier_rights(&config, name).await;
         if !grant.is_declared {
+            earlier.has_existed |= was_issued_here(context, client.serving_cluster(), name);
             confirm_more_rights(context, arguments, name, place, &grant.rights, &mut earlier)?;
         }
         let identity = Order::new(arguments, name, &grant).obtain(context, client, arguments).await?;
@@ -241,12 +242,6 @@ fn issue(context: &Context, arguments: &Args, name: &str, place: &Path) -> Resul
         if grant.rights.limit().is_some() {
             warn_of_plain_port(context, &config);
             warn_of_wider_certificate(context, name, &grant.rights, &earlier);
-        }
-        if !grant.is_declared {
-            if was_issued_here(context, identity.cluster(), name) {
-                earlier.doubt.get_or_insert_with(|| "the cluster does not list its earlier certificate".to_owned());
-            }
-            warn_of_unknown_rights(context, name, &grant.rights, &earlier);
         }
         Ok((identity, Some(config)))
     })
@@ -327,7 +322,7 @@ fn was_issued_here(context: &Context, cluster: ClusterId, name: &str) -> bool {
     issued::names(&context.environment, cluster).is_ok_and(|names| names.iter().any(|known| known == name))
 }
 
-/// Asks before a name gets more than it had. Adds the identity that `--force` overwrites to `earlier`.
+/// Asks before a name may get more than it had. Adds the identity that `--force` overwrites to `earlier`.
 fn confirm_more_rights(
     context: &Context,
     arguments: &Args,
@@ -339,25 +334,28 @@ fn confirm_more_rights(
     let is_of_name = |old: &Identity| matches!(old.subject(), Subject::Client { name: holder, .. } if holder == name);
     let overwritten = Identity::load(place).ok().filter(is_of_name);
     earlier.rights.extend(overwritten.and_then(|identity| Rights::in_certificate(identity.facts())));
-    let Some(narrower) = earlier.narrower_than(new).filter(|_| name != LOCAL_ADMIN) else { return Ok(()) };
-    let question = format!(
-        "give {name} more than an earlier certificate has: {}\nfor the same rights, issue one with: {}",
-        new.beyond(narrower).join(", "),
-        issue_options(narrower.role.word(), name, &narrower.prefixes, narrower.backups)
-    );
+    let question = match earlier.narrower_than(new) {
+        // No list has the local admin, who is an admin from the start.
+        _ if name == LOCAL_ADMIN => return Ok(()),
+        Some(narrower) => format!(
+            "give {name} more than an earlier certificate has: {}\nfor the same rights, issue one with: {}",
+            new.beyond(narrower).join(", "),
+            issue_options(narrower.role.word(), name, &narrower.prefixes, narrower.backups)
+        ),
+        None if earlier.is_unknown() => {
+            let keys = if new.prefixes.is_empty() { "all keys".to_owned() } else { new.prefixes.join(" ") };
+            let (role, backups) = (new.role.word(), if new.backups { ", and backups" } else { "" });
+            format!("give {name} the role {role} for {keys}{backups}, although its earlier rights are unknown")
+        }
+        None if earlier.rights.is_empty() && !earlier.gaps.is_empty() => {
+            context
+                .printer
+                .alert(format_args!("cannot check whether {name} is a new name: {}", earlier.gaps.join(", ")));
+            return Ok(());
+        }
+        None => return Ok(()),
+    };
     confirm(context, arguments.yes, &question)
-}
-
-fn warn_of_unknown_rights(context: &Context, name: &str, new: &Rights, earlier: &Earlier) {
-    // No list has the local admin, who is an admin from the start.
-    if let Some(doubt) = earlier.unknown_because().filter(|_| name != LOCAL_ADMIN) {
-        let keys = if new.prefixes.is_empty() { "all keys".to_owned() } else { new.prefixes.join(" ") };
-        let backups = if new.backups { ", and backups" } else { "" };
-        context.printer.alert(format_args!(
-            "cannot check whether {name} had fewer rights before: {doubt}; it now has the role {} for {keys}{backups}",
-            new.role.word()
-        ));
-    }
 }
 
 /// Warns if the holder of a limited identity can reach all keys without it.

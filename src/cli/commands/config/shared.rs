@@ -216,12 +216,12 @@ fn refuse_other_cluster(context: &Context, of_file: &str) -> Result<(), Failure>
 
 pub(super) fn export(context: &Context) -> Result<Exit, Failure> {
     let what = "the request for the settings";
-    let (in_force, view) = remote::read_with_client(context, None, what, async |client| {
+    let (in_force, view, incomplete) = remote::read_with_client(context, None, what, async |client| {
         let in_force = client.settings(context.timeout_or(remote::REQUEST_TIMEOUT)).await;
         let in_force = in_force.map_err(|error| remote::failure(what, &error))?;
         let view = members::view(context, client).await?;
-        let declarations = exported_clients::find(context, client, &view.config).await?;
-        Ok((Shared { declarations, ..Shared::of(&in_force, &view.config) }, view))
+        let (declarations, incomplete) = exported_clients::find(context, client, &view.config).await?;
+        Ok((Shared { declarations, ..Shared::of(&in_force, &view.config) }, view, incomplete))
     })?;
     let target = selection::target(context)?;
     let file = Exported {
@@ -235,7 +235,7 @@ pub(super) fn export(context: &Context) -> Result<Exit, Failure> {
     } else {
         context.printer.document("raftctl.exported-config/v1", &file)?;
     }
-    Ok(Exit::Done)
+    incomplete.map_or(Ok(Exit::Done), Err)
 }
 
 #[derive(Debug, Serialize)]
