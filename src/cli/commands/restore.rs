@@ -168,14 +168,15 @@ fn restore_keys(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     let is_time = matches!(arguments.moment.moment(), Some(Target::Time { .. }));
     let fixed = is_time.then(|| format!("--at index:{} instead of the time", found.state.loaded.meta.last.index));
     // With --exact, an absent key is the state that was asked for.
-    let finds_nothing = restore.is_empty() && !exact;
+    let expected = Outcome::expected(&plan);
+    let finds_nothing = restore.is_empty() && !exact || have_all_expired(&restore, &expected);
     let or_absent = |exit| if finds_nothing { Exit::Absent } else { exit };
     if is_preview {
         let shown = preview(context, arguments, &plan, as_of);
         fixed.inspect(|fixed| context.printer.note(format_args!("to restore exactly this moment, use {fixed}")));
         return shown.map(or_absent);
     }
-    let risk = Outcome::expected(&plan).risk(restore.is_empty(), is_foreign, arguments.moment.moment());
+    let risk = expected.risk(restore.is_empty(), is_foreign, arguments.moment.moment());
     ask(context, arguments.yes, lacks_writes, risk)?;
     *is_writing.lock().expect("no holder of the lock panics") = true;
     let mut outcome = Outcome::default();
@@ -188,6 +189,12 @@ fn restore_keys(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     });
     done.map_err(|failure| unfinished(failure, &outcome, fixed.as_deref()))?;
     report(context, &outcome, as_of).map(or_absent)
+}
+
+/// Whether the restore writes nothing, because the lease of each wanted key has ended.
+fn have_all_expired(restore: &Restore<'_>, expected: &Outcome) -> bool {
+    let wanted = || restore.former.loaded.image.map().entries_in(&restore.keys).count();
+    expected.expired > 0 && expected.removed == 0 && expected.expired == wanted() as u64
 }
 
 fn ask(context: &Context, yes: bool, lacks_writes: bool, risk: Option<Risk>) -> Result<(), Failure> {
