@@ -73,11 +73,12 @@ pub(super) fn run(context: &Context, arguments: &CheckArgs) -> Result<Exit, Fail
 
 fn last_entry(context: &Context) -> Result<(ClusterId, Index), Failure> {
     const WHAT: &str = "the request for the last entry";
-    remote::read_with_client(context, None, WHAT, async |client| {
+    // A handler for Ctrl-C would stay installed, and swallow the signal during the long wait and the trial.
+    remote::block_on(remote::with_client(context, None, async |client| {
         let timeout = context.timeout_or(remote::REQUEST_TIMEOUT);
         let read = client.get(b"backup", Consistency::Linearizable, Index(0), timeout).await;
         Ok((client.serving_cluster(), read.map_err(|error| remote::failure(WHAT, &error))?.at))
-    })
+    }))
 }
 
 /// Waits for the entry, and for the head of a new archive. Returns the last entry that the archive can restore.
