@@ -41,7 +41,7 @@ pub(super) fn not_for_this_cluster(Request { cluster, backup, .. }: &Request, re
 
 /// Refuses `--fresh` for a cluster that still belongs to another file. Warns if it only did so before.
 pub(super) fn check_deletion(context: &Context, request: &Request) -> Result<(), Failure> {
-    let Request { cluster, description, arguments, .. } = request;
+    let Request { cluster, description, backup, replacer, arguments, .. } = request;
     let name = &cluster.name;
     if arguments.fresh && arguments.file.is_none() && arguments.name.is_none() {
         return refuse_other_project(context, cluster);
@@ -50,9 +50,13 @@ pub(super) fn check_deletion(context: &Context, request: &Request) -> Result<(),
     // Stdin has no stored path, and may have the file of any project.
     let Some(given) = file.as_deref().or(arguments.file.as_ref().map(|_| Path::new("stdin"))) else { return Ok(()) };
     let saved = if spec.has_hosts() { saved_context(context, name)? } else { None };
+    // A restore often moves to new hosts with a new file. Then the backup says which cluster is meant.
+    let is_restored = |id: &str| {
+        let mut line = backup.iter().flat_map(|backup| replacer.predecessors().into_iter().chain([backup.cluster_id]));
+        line.any(|one| one.to_string() == id)
+    };
     let known = match saved {
-        // A restore often moves to new hosts with a new file, and has its own checks.
-        Some(saved) if arguments.restore.is_none() => {
+        Some(saved) if !is_restored(&saved.cluster_id) => {
             // Operators have their own copies of such a file, so its hosts say which cluster it means.
             let hosts = saved.hosts()?;
             let mut listed = spec.nodes.iter().filter_map(|node| node.host.as_ref());
