@@ -129,8 +129,11 @@ fn the_sample_of_a_csv_export_is_read_also_after_a_spreadsheet_has_saved_it() {
         assert_eq!(home.ok(&["scan"]).stdout, wanted, "{name}");
         home.ok(&["delete", "--all"]);
     }
-    home.ok(&["submit", "-f", &sample("with-ttls.csv")]);
-    assert_eq!(home.ok(&["scan", "--puts"]).stdout, "put colour green\nput --ttl 1h session open\n");
+    for name in ["with-ttls.csv", "../json-export-with-ttls.jsonl"] {
+        home.ok(&["submit", "-f", &sample(name)]);
+        assert_eq!(home.ok(&["scan", "--puts"]).stdout, "put colour green\nput --ttl 1h session open\n", "{name}");
+        home.ok(&["delete", "--all"]);
+    }
 }
 
 #[test]
