@@ -237,7 +237,7 @@ fn restore(part: Part, placement: Placement) -> Outcome {
         Part::Declarations => Fate::Replaced.because("The cluster file declares them. If it does not, the backup does"),
         Part::Settings => match placement {
             Placement::Local | Placement::Hosts => {
-                Fate::Replaced.because("The cluster file sets them. An archive supplies those that the file omits")
+                Fate::Replaced.because("The cluster file sets them. The backup supplies those that the file omits")
             }
             Placement::Pods => Fate::Kept.because("Values that the cluster file sets still win"),
         },

@@ -114,17 +114,29 @@ pub struct Backup {
     pub is_unverified: bool,
     /// Whether its source is known to lack acknowledged writes.
     pub lacks_writes: bool,
+    /// Whether its source says that the CA key was kept offline.
+    pub has_external_ca: bool,
 }
 
 impl Backup {
     /// The backup for a copy.
     pub fn new(cluster_id: ClusterId, loaded: Loaded) -> Backup {
-        Backup { cluster_id, loaded, takeover: Takeover::default(), is_unverified: false, lacks_writes: false }
+        Backup {
+            cluster_id,
+            loaded,
+            takeover: Takeover::default(),
+            is_unverified: false,
+            lacks_writes: false,
+            has_external_ca: false,
+        }
     }
 
     /// What its configuration says about clients.
     pub fn handover(&self) -> Handover {
-        Handover::of_config(self.cluster_id, self.loaded.meta.config_index, &self.loaded.meta.config)
+        let mut handover =
+            Handover::of_config(self.cluster_id, self.loaded.meta.config_index, &self.loaded.meta.config);
+        handover.has_external_ca = self.has_external_ca;
+        handover
     }
 
     pub fn is_of_etcd(&self) -> bool {

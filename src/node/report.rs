@@ -168,6 +168,7 @@ impl EventLoop {
         facts.problems.extend(self.client_problems());
         facts.problems.extend(self.quotas.problem());
         facts.reports_expiries = true;
+        facts.has_external_ca = self.membership.access.is_key_external();
         self.file_checks.complete(&mut facts, self.replica.core());
         facts.disk_needed_bytes = Some(self.disk.needed_bytes());
         facts.oldest_state = *self.oldest_state.lock().expect("no holder of the lock panics");

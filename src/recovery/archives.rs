@@ -229,6 +229,11 @@ impl Archive {
         Ok(self.folder.facts().map_err(unusable)?.has_data)
     }
 
+    /// Whether it can be seen that its cluster has kept the CA key offline.
+    pub fn has_external_ca(&self) -> bool {
+        self.folder.facts().is_ok_and(|facts| facts.access.is_some_and(|access| access.has_external_ca))
+    }
+
     /// Fails unless a restore from the address of the store would choose this folder.
     pub fn check_chosen(&self) -> Result<(), Failure> {
         let folders = self.access.folders().map_err(unusable)?;

@@ -21,6 +21,7 @@ use raftctl_inspect::stopped_nodes::{Doubt, StoppedError, StoppedNodes, are_of_e
 use raftctl_kv::state_machine::KeyRange;
 use raftctl_node::wall_ms;
 use raftctl_raft::Index;
+use raftctl_storage::layout::external_authority_file;
 use raftctl_storage::restore::ETCD_CLUSTER;
 use raftctl_storage::snapshot_file::label::BackupLabel;
 use raftctl_transport::identity::Handover;
@@ -133,6 +134,8 @@ pub struct ChosenState {
     /// The state has every write that was acknowledged before this time; none if no such time is known.
     pub complete_until_ms: Option<u64>,
     pub cluster_name: Option<String>,
+    /// Whether a label or a node says that the CA key was kept offline. An archive says so in its `access`.
+    pub has_external_ca: bool,
 }
 
 impl ChosenState {
@@ -145,6 +148,7 @@ impl ChosenState {
             doubts: Vec::new(),
             since_ms: None,
             complete_until_ms: label.as_ref().and_then(|label| label.complete_until_ms),
+            has_external_ca: label.as_ref().is_some_and(|label| label.has_external_ca),
             cluster_name: label.and_then(|label| label.cluster),
         }
     }
@@ -171,7 +175,12 @@ impl ChosenState {
 
     pub fn into_backup(self) -> Backup {
         let (is_unverified, lacks_writes) = (self.is_unverified(), self.lacks_writes());
-        Backup { is_unverified, lacks_writes, ..Backup::new(self.state.cluster_id, self.state.loaded) }
+        Backup {
+            is_unverified,
+            lacks_writes,
+            has_external_ca: self.has_external_ca,
+            ..Backup::new(self.state.cluster_id, self.state.loaded)
+        }
     }
 }
 
@@ -254,6 +263,11 @@ pub fn in_directories(
         doubts: found.doubts,
         since_ms,
         complete_until_ms: found.complete_until_ms,
+        has_external_ca: label.as_ref().is_some_and(|label| label.has_external_ca)
+            || sources
+                .iter()
+                .filter_map(|source| source.data_dir()?.parent().map(external_authority_file))
+                .any(|note| note.exists()),
         cluster_name: sources.iter().find_map(Source::cluster_name).or(label.and_then(|label| label.cluster)),
     })
 }
@@ -323,6 +337,7 @@ pub fn replay_archive(
         complete_until_ms: until_ms.filter(|_| lost_calls.is_none()),
         doubts: lost_calls.into_iter().chain(other_state).collect(),
         cluster_name: Some(archive.cluster().to_owned()),
+        has_external_ca: false,
     })
 }
 

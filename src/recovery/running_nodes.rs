@@ -30,6 +30,7 @@ struct Candidate {
     id: NodeId,
     name: String,
     cluster_name: String,
+    has_external_ca: bool,
     oldest: Option<OldestState>,
     /// Its term, if it is the leader.
     leads: Option<Term>,
@@ -117,6 +118,7 @@ async fn candidates(client: &mut Client, is_pinned: bool) -> Vec<Candidate> {
         Candidate {
             id: status.id,
             oldest: oldest(status.id),
+            has_external_ca: facts.get(&status.id).is_some_and(|facts| facts.has_external_ca),
             name: status.name,
             cluster_name: status.cluster,
             leads,
@@ -208,11 +210,16 @@ fn search(
                 let complete_until_ms = judged.complete_until_ms.filter(|_| of_program.is_none());
                 let doubts =
                     [of_program, dated, judged.shortfall.map(Doubt::EndsEarlier)].into_iter().flatten().collect();
-                let cluster_name = Some(cluster_name.clone());
                 let promised = oldest.filter(|oldest| oldest.index >= state.loaded.meta.last.index);
-                let since_ms = state.since_ms(&source).or(promised.map(|oldest| oldest.wall_ms));
-                let from = name.clone();
-                return Ok(ChosenState { state, from, doubts, since_ms, complete_until_ms, cluster_name });
+                return Ok(ChosenState {
+                    since_ms: state.since_ms(&source).or(promised.map(|oldest| oldest.wall_ms)),
+                    state,
+                    from: name.clone(),
+                    doubts,
+                    complete_until_ms,
+                    cluster_name: Some(cluster_name.clone()),
+                    has_external_ca: candidates.iter().any(|node| node.has_external_ca),
+                });
             }
             Err(error) if error.is_ambiguous() => return Err(moment_failure(&source, moment, &error)),
             Err(error) => {

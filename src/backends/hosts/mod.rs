@@ -334,7 +334,8 @@ impl Backend for HostBackend<'_> {
     }
 
     fn confirm(&self, questions: &[Question]) -> Result<(), Failure> {
-        self.terminal.confirm(questions)?;
+        let all = self.hosts.options.replacer.map(|replacer| replacer.with_own_questions(questions));
+        self.terminal.confirm(all.as_deref().unwrap_or(questions))?;
         if self.prompts() && matches!(self.hosts.goal, Goal::Recovered(_)) {
             self.hosts.fleet.borrow_mut().retry_failed();
         }

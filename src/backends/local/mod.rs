@@ -251,6 +251,7 @@ impl Backend for LocalBackend<'_> {
     }
 
     fn confirm(&self, questions: &[Question]) -> Result<(), Failure> {
-        self.terminal.confirm(questions)
+        let all = self.options.replacer.map(|replacer| replacer.with_own_questions(questions));
+        self.terminal.confirm(all.as_deref().unwrap_or(questions))
     }
 }

@@ -131,7 +131,9 @@ async fn fetch_from_any(
                 let (_, node, cluster_id) = last?;
                 // Either clock may be the wrong one, so the earlier time counts.
                 let complete_until_ms = began_ms.saturating_sub(behind_ms);
-                let meta = add_label(path, &BackupLabel::new(Some(cluster_name), wall_ms(), Some(complete_until_ms)))?;
+                let mut label = BackupLabel::new(Some(cluster_name), wall_ms(), Some(complete_until_ms));
+                label.has_external_ca = client.facts().values().any(|facts| facts.has_external_ca);
+                let meta = add_label(path, &label)?;
                 return Ok((meta.id(), node, cluster_id));
             }
         }

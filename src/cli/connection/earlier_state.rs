@@ -106,7 +106,8 @@ pub fn backup_for_new(
             let backup = read_for_cluster(context, place, settings)?;
             let label = if backup.is_of_etcd() { None } else { read_label(place)? };
             note_completeness(context, label.as_ref().and_then(|label| label.complete_until_ms));
-            (backup, label.and_then(|label| label.cluster))
+            let has_external_ca = label.as_ref().is_some_and(|label| label.has_external_ca);
+            (Backup { has_external_ca, ..backup }, label.and_then(|label| label.cluster))
         }
         Origin::EtcdMembers => (read_as_backup(context, &places, moment.unwrap_or(Target::End), settings)?, None),
         Origin::Logs => {

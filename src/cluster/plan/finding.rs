@@ -73,6 +73,8 @@ pub enum Question {
         witness: NamedWitness,
         cause: String,
     },
+    /// The old cluster has kept its CA key offline, and the new voters get theirs.
+    CaKeyOnNodes,
     /// Writes wait while each voter restarts.
     Outage,
 }

@@ -52,6 +52,8 @@ pub struct NodeFacts {
     pub clients: u32,
     /// The checks of the node's own state; none if it is too old to make them.
     pub checks: Option<CheckFacts>,
+    /// Whether the admin keeps the CA key offline; false if the node is too old to say.
+    pub has_external_ca: bool,
 }
 
 /// When a node last passed each check, in milliseconds since 1970, and what it has repaired.

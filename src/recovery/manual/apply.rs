@@ -141,6 +141,11 @@ impl<'a> Recovery<'a> {
         &self.consequences.questions
     }
 
+    /// As `Replacer::must_ask_about_ca_key`, after `check`.
+    pub fn must_ask_about_ca_key(&self) -> bool {
+        self.replacer.must_ask_about_ca_key()
+    }
+
     /// None if the name of the new cluster is free.
     pub fn existing_cluster(&self) -> Option<ExistingCluster> {
         local::find(self.request.home, self.request.cluster)?;

@@ -14,13 +14,17 @@ impl Replacer {
     /// `decide_again` for a command. Without the operator's consent, the cluster is created, and its witnesses stay open.
     ///
     /// # Errors
-    /// As `decide_again`, or the question was interrupted.
+    /// As `decide_again`, or a question was interrupted, or that about the CA key was declined.
     pub fn decide_with_consent(
         &self,
         frontend: &dyn Frontend,
         lister: Lister<'_>,
-        confirm: impl FnOnce(&[Question]) -> Result<(), Failure>,
+        confirm: impl Fn(&[Question]) -> Result<(), Failure>,
     ) -> Result<Verdict, Failure> {
+        // If only a store shows it, and no old cluster is deleted, nothing has asked yet.
+        if self.must_ask_about_ca_key() {
+            confirm(&[Question::CaKeyOnNodes])?;
+        }
         let asked = self.decide_again(frontend, lister)?;
         if asked.witnesses.is_empty() {
             return Ok(asked);

@@ -8,7 +8,7 @@ mod life;
 mod stores;
 mod wording;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
@@ -16,6 +16,7 @@ use raftctl_archive::folder::FolderName;
 use raftctl_archive::rules::lineage::FolderFacts;
 use raftctl_archive::store::split_options;
 use raftctl_cluster::make::Backup;
+use raftctl_cluster::plan::finding::Question;
 use raftctl_cluster::plan::remains::Log;
 use raftctl_cluster::plan::witness::NamedWitness;
 use raftctl_cluster::replacing::danger::Danger;
@@ -38,6 +39,10 @@ use crate::Frontend;
 use crate::archives::Archive;
 use crate::earlier_state::{ProgramUse, in_archive};
 
+/// The words of `Question::CaKeyOnNodes`.
+pub const CA_KEY_QUESTION: &str = "give the voters the key of the new CA, although the old cluster has kept its CA key offline\n    \
+     a local restore with --external-ca keeps it offline";
+
 /// One attempt to create a cluster.
 pub struct Replacer {
     pub intent: Intent,
@@ -55,6 +60,7 @@ pub struct Replacer {
     handovers: Vec<Found<Handover>>,
     /// Addresses that need a login, and that a host may have made up.
     unverified: RefCell<BTreeSet<String>>,
+    has_asked_about_ca_key: Cell<bool>,
     gathered: RefCell<Gathered>,
 }
 
@@ -107,6 +113,7 @@ impl Replacer {
             restored: None,
             handovers: Vec::new(),
             unverified: RefCell::default(),
+            has_asked_about_ca_key: Cell::new(false),
             gathered: RefCell::new(Gathered { stores, ..Gathered::default() }),
         }
     }
@@ -154,13 +161,18 @@ impl Replacer {
         self.evaluate(&OldNodes::untouched(self.handovers.clone())).takeover.predecessors()
     }
 
-    /// The question that a restore must ask before it gives nodes a CA key, although the old ones had none.
-    pub fn ca_key_question(&self) -> Option<&'static str> {
-        let dangers = self.evaluate(&OldNodes::untouched(self.handovers.clone())).dangers;
-        dangers.contains(&Danger::CaKeyOnNodes).then_some(
-            "give the voters the key of the new CA, although the old cluster has kept its CA key offline\n\
-             a local restore with --external-ca keeps it offline",
-        )
+    /// Whether the caller must now ask `CA_KEY_QUESTION`, and end without consent. True at most once.
+    pub fn must_ask_about_ca_key(&self) -> bool {
+        let decided = self.gathered.borrow().decided.as_ref().map(|(nodes, _)| nodes.clone());
+        let nodes = decided.unwrap_or_else(|| OldNodes::untouched(self.handovers.clone()));
+        self.evaluate(&nodes).dangers.contains(&Danger::CaKeyOnNodes) && !self.has_asked_about_ca_key.replace(true)
+    }
+
+    /// Adds that question to those of a restore or a recovery. The plan cannot know it, because it reads no identities.
+    pub fn with_own_questions(&self, questions: &[Question]) -> Vec<Question> {
+        let replaces = questions.iter().any(|one| matches!(one, Question::Restore(_) | Question::Recover { .. }));
+        let own = (replaces && self.must_ask_about_ca_key()).then_some(Question::CaKeyOnNodes);
+        questions.iter().cloned().chain(own).collect()
     }
 
     /// Changes nothing.
@@ -294,6 +306,7 @@ impl Replacer {
             takeover = takeover.with_data(of_data);
         }
         dangers.retain(|danger| takeover.is_successor() || *danger != Danger::RotationOpen);
+        dangers.retain(|danger| !self.has_asked_about_ca_key.get() || *danger != Danger::CaKeyOnNodes);
         let mut warnings: Vec<_> = dangers.iter().filter_map(|danger| self.warning(danger)).collect();
         warnings.dedup();
         let mut witnesses = Vec::new();

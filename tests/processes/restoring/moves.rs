@@ -48,6 +48,52 @@ fn the_former_store_leads_to_the_newer_archive() {
 }
 
 #[test]
+fn nodes_get_a_ca_key_that_was_offline_only_with_consent() {
+    let home = Home::up(&["--external-ca"]);
+    let mut shell = home.reader();
+    shell.ok("raftctl put a 1 && raftctl snapshot save now.snap && raftctl snapshot save past.snap --at 0s");
+    shell.ok("raftctl cluster down && n1=$RAFTCTL_HOME/demo/nodes/n1 && raftctl snapshot save disk.snap --from $n1");
+    shell.ok("raftctl recover plan n1 --lost n2,n3 --out plan.json");
+    let samples = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/formats/labelled-backup");
+    for command in [
+        "cluster up -d --name again --nodes 1 --restore now.snap",
+        "cluster up -d --name again --nodes 1 --restore past.snap",
+        &format!("cluster up -d --name again --nodes 1 --restore {samples}/external-ca.snap"),
+        // Only the old node knows it.
+        &format!("cluster up -d --name demo --fresh --restore {samples}/shop.snap"),
+        "snapshot restore disk.snap --data-dir solo --name n1 --listen 127.0.0.1:7101",
+        "recover apply plan.json --data-dir $n1",
+    ] {
+        let said = shell.ok(&format!("! raftctl {command}"));
+        let question = said.split_once("not confirmed").map(|(_, question)| question);
+        assert!(question.is_some_and(|text| text.contains("give the voters the key")), "{command}: {said}");
+    }
+    shell.ok("raftctl cluster up -d --name again --nodes 1 --restore now.snap --external-ca");
+}
+
+#[test]
+fn ctrl_c_ends_a_check_that_waits_for_its_archive() {
+    let home = Home::new();
+    let mut shell = shell_in(&home);
+    shell.ok("describe 1 first; raftctl cluster up -d f.yaml && raftctl put early 1");
+    wait_for_archive(&mut shell, "first", "early");
+    // The copy never gets the next write.
+    shell.ok("until cp -r first/* second; do :; done; raftctl put later 1; describe 1 second");
+    let status = shell.ok("timeout --preserve-status -s INT -k 20 2 raftctl snapshot check f.yaml; echo status $?");
+    assert!(status.ends_with("status 130"), "{status}");
+}
+
+#[test]
+fn a_restore_keeps_the_settings_that_its_file_omits() {
+    let home = Home::alone(&[]);
+    let mut shell = home.reader();
+    shell.ok("raftctl config set limits.max_value_size=77KiB && raftctl snapshot save backup.snap");
+    shell
+        .ok("printf '%s\\n' 'cluster: again' 'nodes: 1' >f.yaml && raftctl cluster up -d f.yaml --restore backup.snap");
+    assert_prints(&mut shell, "raftctl cluster up -d f.yaml && raftctl config export --cluster again", "77KiB");
+}
+
+#[test]
 #[ignore = "thorough"]
 fn only_a_successor_fences_the_old_witness_and_only_with_consent() {
     let home = Home::new();

@@ -410,16 +410,38 @@ fn an_interrupted_restore_says_what_it_has_changed() {
 }
 
 #[test]
+fn the_advice_after_an_interrupted_start_finishes_a_restored_cluster() {
+    let home = Home::new();
+    let backup = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/formats/labelled-backup/shop.snap");
+    let mut command = raftctl(home.0.path(), &["cluster", "up", "-d", "--restore", backup]);
+    let mut up = command.stderr(Stdio::piped()).spawn().expect("it starts");
+    let mut lines = BufReader::new(up.stderr.take().expect("it is piped")).lines().map_while(Result::ok);
+    assert!(lines.any(|line| line.ends_with(": started")));
+    kill_process(Pid::from_child(&up), Signal::TERM).expect("it is not reaped yet");
+    let said = lines.collect::<Vec<_>>().join("\n");
+    // The command may have been faster than the signal.
+    if up.wait().expect("it ends").code() == Some(130) {
+        assert!(said.ends_with("to finish: raftctl cluster up -d"), "{said}");
+    }
+    home.ok(&["cluster", "up", "-d"]);
+    assert_eq!(home.ok(&["get", "colour"]).stdout, "green\n");
+}
+
+#[test]
 fn a_key_whose_time_has_passed_stays_away_if_a_snapshot_ends_at_the_moment() {
     let home = Home::alone(&[]);
     home.ok(&["put", "k", "v", "--ttl", "5s"]);
     let moment = now();
     home.ok(&["snapshot", "save", text(&home.0.path().join("backup.snap"))]);
     home.ok(&["delete", "k"]);
-    wait_for("the end", || (home.json(&["restore", "k", "--at", &moment, "--dry-run"])["expired"] == 1).then_some(()));
+    let has_expired = |options: &[&str]| {
+        let ran = home.run(&[&["restore", "k", "-o", "json"], options].concat());
+        ran.exit == 3 && serde_json::from_str::<serde_json::Value>(&ran.stdout).expect("JSON")["expired"] == 1
+    };
+    wait_for("the end", || has_expired(&["--at", &moment, "--dry-run"]).then_some(()));
     let late = home.0.path().join("late.snap");
     home.ok(&["snapshot", "save", text(&late), "--at", &moment]);
-    assert_eq!(home.json(&["restore", "k", "--from", text(&late), "--dry-run"])["expired"], 1);
+    assert!(has_expired(&["--from", text(&late)]));
 }
 
 #[test]

@@ -66,7 +66,12 @@ fn apply(context: &Context, request: &Request, machines: &HostMachines<'_>) -> R
     let arguments = &request.arguments;
     let spec = &request.description.as_ref().expect("only a file has hosts").spec;
     if !arguments.dry_run {
-        let (round, done) = machines.run()?;
+        let (round, done) = machines.run().map_err(|failure| {
+            // The same command resumes a creation that is not finished. With --fresh, this may still be the old cluster.
+            let files = machines.fleet().hosts.files();
+            let is_finished = files.restored.is_some() && !files.is_creating && !arguments.fresh;
+            if is_finished { request.after_creation(failure) } else { failure }
+        })?;
         machines.print_remarks(&round);
         return print_cluster(context, machines, &done).map(|()| Exit::Done);
     }

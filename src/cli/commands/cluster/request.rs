@@ -12,12 +12,12 @@ use raftctl_cluster::replacing::evidence::{OldNodes, Start};
 use raftctl_cluster::shared_settings::{Shared, with_changes};
 use raftctl_cluster::spec::{self, RestorePolicy, Source, Spec};
 use raftctl_cluster::steps::Description;
-use raftctl_diagnostic::advice::{Advice, raftctl, same_command};
-use raftctl_diagnostic::{Code, Failure};
+use raftctl_diagnostic::advice::{Advice, SameCommand, raftctl, same_command};
+use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::outline::Outline;
 use raftctl_kv::codec::Settings;
 use raftctl_recovery::archives::is_archive;
-use raftctl_recovery::replacer::Replacer;
+use raftctl_recovery::replacer::{CA_KEY_QUESTION, Replacer};
 use raftctl_storage::snapshot_file::write_backup;
 use raftctl_transport::identity::Declarations;
 
@@ -73,9 +73,8 @@ impl Request {
         if !arguments.dry_run && backup.as_ref().is_some_and(|backup| backup.lacks_writes) {
             confirm(context, arguments.yes, LACKS_WRITES)?;
         }
-        if let Some(question) = backup.as_ref().filter(|_| !arguments.dry_run).and_then(|_| replacer.ca_key_question())
-        {
-            confirm(context, arguments.yes, question)?;
+        if !arguments.dry_run && backup.is_some() && replacer.must_ask_about_ca_key() {
+            confirm(context, arguments.yes, CA_KEY_QUESTION)?;
         }
         Request { cluster, description, backup: None, unpacked: None, replacer, arguments }.with_backup(backup)
     }
@@ -106,11 +105,32 @@ impl Request {
 
     fn with_backup(mut self, backup: Option<Backup>) -> Result<Request, Failure> {
         let Some((place, mut backup)) = self.arguments.restore.as_deref().zip(backup) else { return Ok(self) };
-        if let Some(description) = self.description.as_mut().filter(|_| is_archive(place)) {
-            self.unpacked = description.spec.has_hosts().then(|| save_for_hosts(&mut backup)).transpose()?;
+        if let Some(description) = self.description.as_mut().filter(|_| !backup.is_of_etcd()) {
+            let needs_file = description.spec.has_hosts() && is_archive(place);
+            self.unpacked = needs_file.then(|| save_for_hosts(&mut backup)).transpose()?;
             description.spec.inherited = Some(inherited_settings(&description.spec, &backup)?);
         }
         Ok(Request { backup: Some(backup), ..self })
+    }
+
+    /// Corrects the advice after an interrupt, once the cluster exists: the same command would then be refused.
+    pub(super) fn after_creation(&self, failure: Failure) -> Failure {
+        const OF_NEW_CLUSTER: [&str; 9] = [
+            "--restore",
+            "--at",
+            "--before",
+            "--logs",
+            "--history",
+            "--key-file",
+            "--copy",
+            "--external-ca",
+            "--fresh",
+        ];
+        if failure.exit != Exit::Interrupted || self.backup.is_none() && !self.arguments.external_ca {
+            return failure;
+        }
+        let rest = OF_NEW_CLUSTER.into_iter().fold(same_command(), SameCommand::omit);
+        failure.fix((format!("{} was created; to finish: ", self.cluster.name), rest))
     }
 
     pub(super) fn goal(&self) -> Goal {

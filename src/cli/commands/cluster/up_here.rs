@@ -77,6 +77,7 @@ fn apply(
         Ok(_) => {}
         // The nodes keep running.
         Err(failure) if supervision.is_in_foreground() => context.printer.failure(&failure),
+        Err(failure) if has_created(&driver.done) => return Err(request.after_creation(failure)),
         Err(failure) => return Err(failure),
     }
     let choice = supervision.choose()?;
@@ -85,10 +86,10 @@ fn apply(
         return supervision.start_in_foreground(&[], &machine.findings).unwrap_or(Ok(())).map(|()| Exit::Done);
     }
     let is_interrupted = || supervision.is_interrupted();
-    let ready =
-        request.arguments.detach.then(|| wait_until_ready(context, cluster, &[], &is_interrupted)).transpose()?;
+    let ready = request.arguments.detach.then(|| wait_until_ready(context, cluster, &[], &is_interrupted));
+    let ready = ready.transpose().map_err(|failure| request.after_creation(failure))?;
     if is_interrupted() {
-        return Err(Failure::interrupted("the start"));
+        return Err(request.after_creation(Failure::interrupted("the start")));
     }
     if let Some(view) = &ready {
         if !has_created(&driver.done) {

@@ -12,6 +12,7 @@ use raftctl_inspect::recovery_plan::Plan;
 use raftctl_inspect::survivor::Survivor;
 use raftctl_recovery::manual::apply::{ExistingCluster, NewNode, Recovery, Request, read_chosen};
 use raftctl_recovery::manual::name_after;
+use raftctl_recovery::replacer::CA_KEY_QUESTION;
 
 use super::read_plan;
 use crate::Context;
@@ -120,6 +121,9 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
     steps.extend(closing.iter().cloned());
     let mut are_closed = false;
     if !arguments.dry_run {
+        if recovery.must_ask_about_ca_key() {
+            confirm(context, arguments.yes, CA_KEY_QUESTION)?;
+        }
         confirm(context, arguments.yes, &question(&plan, new_node.verdict.source, !closing.is_empty(), dropped))?;
         new_node.verdict.forget_reports();
         are_closed = recovery.carry_out(&mut new_node, |error| creation_failure(&cluster, &error), on_open_witness)?;

@@ -8,7 +8,7 @@ use raftctl_cluster::takeover::list_of_clients;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
 use raftctl_node::wall_ms;
-use raftctl_recovery::earlier_state::{ProgramUse, handovers_in, in_archive, in_directories};
+use raftctl_recovery::earlier_state::{ChosenState, ProgramUse, handovers_in, in_archive, in_directories};
 use raftctl_storage::snapshot_file::label::{BackupLabel, mark_unverified};
 use raftctl_storage::snapshot_file::write_backup;
 
@@ -30,14 +30,7 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
             .fix("use a name such as before.snap"));
     }
     check_output_file(place, to_stdout || arguments.force)?;
-    let program = ProgramUse::RunsCalls(arguments.program.as_deref());
-    let found = match arguments.from.as_slice() {
-        [] => in_cluster(context, arguments.node.as_deref(), moment, program)?,
-        places => match arguments.archive.archive_among(places, Some(moment))? {
-            Some(archive) => in_archive(context, &archive, Some(moment), program)?,
-            None => in_directories(context, places, Some(moment), program)?,
-        },
-    };
+    let found = find(context, arguments, moment)?;
     let position = found.position();
     let from = found.from.clone();
     let warnings = print_doubts(context, &found);
@@ -47,7 +40,8 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
     if let Some(handover) = handovers.filter(|one| !one.known.is_empty()).max_by_key(|one| one.config_index) {
         context.printer.note(format_args!("the cluster has these clients:{}", list_of_clients(&handover)));
     }
-    let label = BackupLabel::new(found.cluster_name.clone(), wall_ms(), found.complete_until_ms);
+    let mut label = BackupLabel::new(found.cluster_name.clone(), wall_ms(), found.complete_until_ms);
+    label.has_external_ca = found.has_external_ca;
     let backup = found.into_backup();
     let temporary = Temporary::for_data(place);
     let write = || write_backup(temporary.path(), backup.cluster_id, &backup.loaded);
@@ -89,6 +83,20 @@ pub(super) fn run(context: &Context, arguments: &SaveArgs, moment: Target) -> Re
     ))?;
     context.printer.note(format_args!("inspect it: raftctl snapshot show {} --items", quoted_path(place)));
     outcome
+}
+
+fn find(context: &Context, arguments: &SaveArgs, moment: Target) -> Result<ChosenState, Failure> {
+    let program = ProgramUse::RunsCalls(arguments.program.as_deref());
+    Ok(match arguments.from.as_slice() {
+        [] => in_cluster(context, arguments.node.as_deref(), moment, program)?,
+        places => match arguments.archive.archive_among(places, Some(moment))? {
+            Some(archive) => ChosenState {
+                has_external_ca: archive.has_external_ca(),
+                ..in_archive(context, &archive, Some(moment), program)?
+            },
+            None => in_directories(context, places, Some(moment), program)?,
+        },
+    })
 }
 
 fn has_unverified_source(arguments: &SaveArgs) -> Result<bool, Failure> {

@@ -17,7 +17,7 @@ use raftctl_cluster::waiting::Waiting;
 use raftctl_cluster::{private_file, process};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::ClusterId;
-use raftctl_recovery::replacer::{Replacer, Verdict};
+use raftctl_recovery::replacer::{CA_KEY_QUESTION, Replacer, Verdict};
 use raftctl_recovery::waiting_node::FirstNode;
 
 use crate::Context;
@@ -194,8 +194,9 @@ fn read_backup(
     // In a container, the survivors have given the waiting node what a backup file lacks.
     replacer.add_handovers(waiting.iter().flat_map(|waiting| waiting.handovers.clone()));
     let mut verdict = replacer.decide(context, OldNodes::untouched(Vec::new()), None)?;
-    if let Some(question) = replacer.ca_key_question() {
-        confirm(context, arguments.yes, question)?;
+    if replacer.must_ask_about_ca_key() {
+        confirm(context, arguments.yes, CA_KEY_QUESTION)?;
+        verdict = replacer.decide_again(context, None)?;
     }
     if !verdict.witnesses.is_empty() {
         let ask =

@@ -8,6 +8,7 @@ use raftctl_cluster::plan::remains::Log;
 use raftctl_cluster::plan::site::Route;
 use raftctl_hosts::fleet::Machine;
 use raftctl_hosts::fleet::purged_directories;
+use raftctl_recovery::replacer::CA_KEY_QUESTION;
 
 use super::Words;
 use crate::local::clusters::losses;
@@ -66,6 +67,7 @@ impl Words<'_> {
             Question::CloseWitness { address, findings } => losses::close_witness(address, findings),
             Question::LeaveWitnessOpen { witness, cause } => losses::leave_witness_open(witness, cause),
             Question::Recover { source, directory, lost } => self.recovery(source, directory, lost),
+            Question::CaKeyOnNodes => CA_KEY_QUESTION.to_owned(),
             Question::Outage => "restart its voters, while it accepts no writes".to_owned(),
         })
     }

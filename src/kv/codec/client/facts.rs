@@ -35,6 +35,7 @@ message! { NodeFacts = FactsMessage {
     clients: uint32 = 19,
     checks: message optional<CheckFactsMessage> = 20,
     reports_expiries: bool = 23,
+    has_external_ca: bool = 40,
 } and {
     /// The configuration entry that has these settings.
     settings_index: uint64 = 7,
@@ -239,6 +240,7 @@ pub(super) fn sample(faults: InjectedFaults) -> NodeFacts {
         clock_ms: Some(1_766_000_000_001),
         build: Some("0123456789ab".to_owned()),
         reports_expiries: true,
+        has_external_ca: true,
         has_secret: Some(true),
         secret_fingerprint: Some("0123456789abcdef".to_owned()),
     }

@@ -63,11 +63,13 @@ pub struct BackupLabel {
     pub saved_ms: u64,
     /// The backup contains every write that was acknowledged before this time; none if no such time is known.
     pub complete_until_ms: Option<u64>,
+    /// Whether the admin of the cluster is known to keep the CA key offline.
+    pub has_external_ca: bool,
 }
 
 impl BackupLabel {
     pub fn new(cluster: Option<String>, saved_ms: u64, complete_until_ms: Option<u64>) -> BackupLabel {
-        BackupLabel { cluster, saved_ms, complete_until_ms }
+        BackupLabel { cluster, saved_ms, complete_until_ms, has_external_ca: false }
     }
 }
 
@@ -77,6 +79,7 @@ pub fn append_label(label: &BackupLabel, out: &mut Vec<u8>) {
         cluster: label.cluster.clone().unwrap_or_default(),
         saved_ms: label.saved_ms,
         complete_until_ms: label.complete_until_ms.unwrap_or_default(),
+        has_external_ca: label.has_external_ca,
     });
     out.extend(ConfigMessage { label, ..ConfigMessage::default() }.encode_to_vec());
 }
@@ -92,6 +95,7 @@ pub fn decode_label(payload: &[u8]) -> Result<Option<BackupLabel>, EntryError> {
         cluster: Some(label.cluster).filter(|name| !name.is_empty()),
         saved_ms: label.saved_ms,
         complete_until_ms: Some(label.complete_until_ms).filter(|time| *time > 0),
+        has_external_ca: label.has_external_ca,
     }))
 }
 
@@ -334,6 +338,7 @@ message! { LabelMessage {
     cluster: string = 1,
     saved_ms: uint64 = 2,
     complete_until_ms: uint64 = 3,
+    has_external_ca: bool = 4,
 } }
 
 message! { SettingsRevisionMessage {

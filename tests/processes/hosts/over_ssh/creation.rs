@@ -63,15 +63,27 @@ pub fn save_a_backup_with_a_changed_setting(machines: &Machines) {
     machines.ok("context use prod");
     machines.ok("submit put colour green");
     machines.ok("config set raft.clock_drift=10%");
+    assert_differs_in_changed_setting(machines);
     machines.ok("snapshot save before.snap");
 }
 
+/// `cluster up` keeps a setting that its file omits, and `cluster diff` shows it.
+fn assert_differs_in_changed_setting(machines: &Machines) {
+    let shown = machines.run("cluster diff prod.yaml -o json").stdout;
+    let differences = &serde_json::from_str::<serde_json::Value>(&shown).unwrap()["differences"];
+    assert!(differences[0]["key"] == "raft.clock_drift" && differences[1].is_null(), "{shown}");
+}
+
 /// It needs that backup, and a wiped host.
-pub fn an_interrupted_restore_is_resumed_with_the_settings_of_the_file(machines: &Machines) {
+pub fn an_interrupted_restore_is_resumed_and_keeps_the_settings_that_the_file_omits(machines: &Machines) {
     // A repeated `--fresh` that began again would never end.
     assert_eq!(machines.killed_at_each("cluster up prod.yaml --fresh --restore before.snap --yes", &["created on"]), 1);
     assert_eq!(machines.ok("get colour").stdout, "green\n", "the new context is still selected");
-    assert_eq!(machines.ok("cluster diff prod.yaml").stdout, "prod: no differences\n");
+    assert_differs_in_changed_setting(machines);
+    machines.ok("cluster up prod.yaml");
+    assert_has(&machines.ok("config export").stdout, &["clock_drift: 10%"]);
+    machines.write("other.yaml", "cluster: prod\nnodes: [{name: n1, host: h2}]\n");
+    machines.fails("cluster up other.yaml --fresh --restore before.snap --yes", &["E0208", "--adopt"]);
     machines.fails("cluster up prod.yaml --fresh --restore before.snap", &["not the cluster that is deleted"]);
     assert_has(&machines.ok("cluster down prod --purge --yes").stderr, &["no cluster is selected now"]);
 }

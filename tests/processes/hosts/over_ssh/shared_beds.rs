@@ -38,7 +38,7 @@ fn loss_of_the_only_host() {
     creation::unsuitable_directories_and_the_port_of_a_stopped_cluster_are_refused(&machines);
     creation::save_a_backup_with_a_changed_setting(&machines);
     creation::neither_an_unmounted_disk_nor_a_wiped_host_leads_to_a_second_cluster(&machines);
-    creation::an_interrupted_restore_is_resumed_with_the_settings_of_the_file(&machines);
+    creation::an_interrupted_restore_is_resumed_and_keeps_the_settings_that_the_file_omits(&machines);
 }
 
 #[test]
