@@ -54,13 +54,14 @@ fn nodes_get_a_ca_key_that_was_offline_only_with_consent() {
     shell.ok("raftctl put a 1 && raftctl snapshot save now.snap && raftctl snapshot save past.snap --at 0s");
     shell.ok("raftctl cluster down && n1=$RAFTCTL_HOME/demo/nodes/n1 && raftctl snapshot save disk.snap --from $n1");
     shell.ok("raftctl recover plan n1 --lost n2,n3 --out plan.json");
+    shell.ok("cp $(ls $RAFTCTL_HOME/demo/nodes/*/data/snapshots/*.snap | head -1) unlabelled.snap");
     let samples = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/formats/labelled-backup");
     for command in [
         "cluster up -d --name again --nodes 1 --restore now.snap",
         "cluster up -d --name again --nodes 1 --restore past.snap",
         &format!("cluster up -d --name again --nodes 1 --restore {samples}/external-ca.snap"),
-        // Only the old node knows it.
-        &format!("cluster up -d --name demo --fresh --restore {samples}/shop.snap"),
+        // Only the old nodes know it.
+        "cluster up -d --name demo --fresh --restore unlabelled.snap",
         "snapshot restore disk.snap --data-dir solo --name n1 --listen 127.0.0.1:7101",
         "recover apply plan.json --data-dir $n1",
     ] {
