@@ -92,6 +92,8 @@ def large_value(bed: Bed) -> None:
 
 VALUE = shared(1_000, NODE, large_value, "etcdctl put big <value")
 LEASED = (NODE, "raftctl leases grant 1h --id 1", lambda bed: Grpc(bed).put_in_batches(bed.pairs(), lease=1))
+FIRST, LAST = "k/00/000000000000", "k/ff/" + "f" * 40
+RENAME = json.dumps({"then": [{"op": "delete", "key": LAST}, {"op": "put", "key": FIRST, "value": "v"}]})
 
 JOBS = [
     command("put", "raftctl put one $i", "^(OK|revision)", "etcdctl put one $i"),
@@ -119,6 +121,12 @@ JOBS = [
         "etcdctl get k/ --prefix --limit 1 --order DESCEND",
     ),
     command("scan --count", "raftctl scan k/ --count | grep -x $N", "^[0-9]+"),
+    Job(
+        "scan beside a rename",
+        own(10_000, NODE, fill, f"raftctl put {LAST} v; echo '{RENAME}' >rename"),
+        "raftctl scan k/ -o json | { read -r line; echo $line; raftctl txn -f rename >&2; cat; }",
+        "listed $((N + 1))",
+    ),
     scan("table", "", etcd="-w simple"),
     scan("json", "-o json", etcd="-w fields"),
     scan("yaml", "-o yaml", against=("scan json", 2)),
