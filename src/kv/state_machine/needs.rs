@@ -65,6 +65,10 @@ impl Need {
 
     pub fn of_query(query: &StoreQuery) -> Vec<Need> {
         match query {
+            // No permission can name the empty key, so it counts as one of all keys.
+            StoreQuery::Range { query, .. } if query.keys.key.is_empty() => {
+                vec![Need::Keys(Access::Read, KeyRange::prefix(""))]
+            }
             StoreQuery::Range { query, .. } => vec![Need::Keys(Access::Read, query.keys.clone())],
             StoreQuery::Sums { prefix, .. } => vec![Need::Keys(Access::Read, KeyRange::prefix(&prefix[..]))],
             // `StateMachine::find_within` leaves out the leases of others.

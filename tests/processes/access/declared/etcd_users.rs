@@ -88,5 +88,6 @@ fn an_etcd_user_limits_the_certificate_of_its_name_on_the_native_port() {
     assert_eq!(shell.run("grep secret watched").1, 1);
 
     shell.ok("as ops role grant-permission shop --prefix read '' && raftctl snapshot save backup --identity nightly");
+    shell.ok("raftctl scan --identity nightly | grep pay/card && raftctl scan --to z --count --identity nightly");
     shell.ok("as ops auth disable && app get pay/card");
 }
