@@ -73,12 +73,9 @@ impl EventLoop {
     }
 
     /// Takes over which of this node's starts a peer knows to be registered. This node may restart many times before its
-    /// own log says so.
-    pub(crate) fn learn_own_start(&mut self, registered: Registration) {
-        if registered.at > self.copies.lineage.known_at {
-            // If the start is unknown here, this directory is outdated, and the peer refuses it.
-            self.follow_start(registered.storage, registered.at);
-        }
+    /// own log says so. Returns false if the start is unknown here: this directory is outdated, and the peer refuses it.
+    pub(crate) fn learn_own_start(&mut self, registered: Registration) -> bool {
+        registered.at <= self.copies.lineage.known_at || self.follow_start(registered.storage, registered.at)
     }
 
     /// Forgets the starts before the registered one. Returns false if that is a start of another copy.

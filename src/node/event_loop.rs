@@ -469,8 +469,10 @@ impl EventLoop {
                 self.membership.distrusted.remove(&peer);
                 self.update_fault_addresses();
                 self.note_connected(peer, address);
-                self.learn_own_start(own_start);
-                self.replica.step(now, wall, Input::Started { node: peer, lineage });
+                // A sole voter would lead before the refusal of this peer arrives.
+                if self.learn_own_start(own_start) {
+                    self.replica.step(now, wall, Input::Started { node: peer, lineage });
+                }
                 self.replica.step(now, wall, Input::Serves { node: peer, url: client_url });
                 self.replica.step(now, wall, Input::Introduced { node: peer, address: advertised, speaks });
             }
