@@ -161,8 +161,8 @@ pub struct Router<E: Environment> {
     /// The facts that came with the newest status of each node; empty for nodes that are too old to send any.
     facts: BTreeMap<NodeId, NodeFacts>,
     pinned: Option<NodeId>,
-    /// The node for requests that any node may answer, while it is ready.
-    preferred: Option<NodeId>,
+    /// The node for requests that any node may answer, and until when.
+    preferred: Option<(NodeId, Time)>,
     /// When the client last requested the list of members.
     members_requested: Time,
     members_interval: Duration,
@@ -494,7 +494,7 @@ impl<E: Environment> Router<E> {
 
     /// Spreads requests over all members.
     fn any_route(&mut self, now: Time) -> Option<NodeId> {
-        if let Some(node) = self.preferred.filter(|node| self.is_ready(*node, now)) {
+        if let Some((node, _)) = self.preferred.filter(|(node, until)| now < *until && self.is_ready(*node, now)) {
             return Some(node);
         }
         for node in self.members.ids() {

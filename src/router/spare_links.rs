@@ -13,9 +13,9 @@ pub(crate) const KEPT_AFTER_SEARCH: Duration = Duration::from_secs(1);
 pub(crate) const KEPT_AFTER_USE: Duration = Duration::from_secs(10);
 
 impl<E: Environment> Router<E> {
-    /// Sends requests that any node may answer to this one while it is ready, and keeps its link until this time.
+    /// Until this time, keeps the link to a node, and sends it the requests that any node may answer while it is ready.
     pub fn prefer(&mut self, node: NodeId, until: Time) {
-        self.preferred = Some(node);
+        self.preferred = Some((node, until));
         self.keep_link(node, until);
     }
 
