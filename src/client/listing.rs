@@ -66,7 +66,7 @@ impl Listing {
     /// The limit of the query is that of all pages together. `consistency` and `at_least` concern the first page.
     pub fn new(query: RangeQuery, consistency: Consistency, at_least: Index) -> Listing {
         let left = if query.limit == 0 { u64::MAX } else { query.limit };
-        // In another order, each page costs a pass over the whole range.
+        // In another order, a page may cost a pass over the whole range.
         let page_items = if query.order == Order::Key { FIRST_PAGE_ITEMS } else { u64::MAX };
         Listing { query, skip: 0, left, page_items, consistency, at_least, keeping: None, keepers: Vec::new() }
     }

@@ -3,10 +3,11 @@
 //! A connection has at most one such state. It needs more memory with every write, so it ends with the last page, with
 //! the connection, after a time without use, and when memory is short.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 use raftctl_kv::api::LISTING_IDLE_TIME_MAX;
-use raftctl_kv::state_machine::StateMachine;
+use raftctl_kv::state_machine::kv::SortedRange;
+use raftctl_kv::state_machine::{Order, RangeQuery, RangeResponse, StateMachine, StoreError};
 use raftctl_system::threads::Threads;
 use raftctl_transport::budget::Budget;
 use tokio::sync::watch;
@@ -15,6 +16,28 @@ use tokio::time::timeout;
 /// Freeing an old copy of the state may take too long for the event loop.
 static FREEING: Threads = Threads::new("listing", 1);
 
+/// What the pages of a listing are read from.
+pub struct Source {
+    pub state: Arc<StateMachine>,
+    /// In another order than that of the keys, each page would otherwise pass over the whole range.
+    sorted: OnceLock<Result<SortedRange, StoreError>>,
+}
+
+impl Source {
+    pub fn of(state: Arc<StateMachine>) -> Arc<Source> {
+        Arc::new(Source { state, sorted: OnceLock::new() })
+    }
+
+    /// As `KeyValueMap::range_part`.
+    pub fn page(&self, query: &RangeQuery, skip: u64, bytes_max: u64) -> Result<RangeResponse, StoreError> {
+        let map = self.state.map();
+        let sorted =
+            (query.order != Order::Key && skip > 0).then(|| self.sorted.get_or_init(|| map.sorted_range(query)));
+        let part = sorted.and_then(|sorted| sorted.as_ref().ok()?.part(query, skip, bytes_max));
+        part.map_or_else(|| map.range_part(query, skip, bytes_max), Ok)
+    }
+}
+
 /// The place for the state of one connection's listing.
 #[derive(Clone, Default)]
 pub struct ListedState(Arc<Mutex<Option<Kept>>>);
@@ -22,14 +45,14 @@ pub struct ListedState(Arc<Mutex<Option<Kept>>>);
 struct Kept {
     revision: u64,
     /// A task owns the state.
-    state: Weak<StateMachine>,
+    state: Weak<Source>,
     /// Tells that task of each use. Dropping this ends it.
     used: watch::Sender<()>,
 }
 
 impl ListedState {
     /// The kept state from which this revision can be read.
-    pub fn of(&self, revision: u64) -> Option<Arc<StateMachine>> {
+    pub fn of(&self, revision: u64) -> Option<Arc<Source>> {
         let kept = self.lock();
         let kept = kept.as_ref().filter(|kept| kept.revision == revision)?;
         kept.used.send(()).ok()?;
@@ -37,7 +60,7 @@ impl ListedState {
     }
 
     /// Keeps a state from which this revision can be read, in place of any other.
-    pub fn keep(&self, revision: u64, state: Arc<StateMachine>, budget: &Arc<Budget>) {
+    pub fn keep(&self, revision: u64, state: Arc<Source>, budget: &Arc<Budget>) {
         let (used, mut uses) = watch::channel(());
         *self.lock() = Some(Kept { revision, state: Arc::downgrade(&state), used });
         let copy = budget.hold_copy();

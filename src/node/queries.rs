@@ -23,7 +23,7 @@ use tokio::sync::mpsc::{self, OwnedPermit};
 use tokio::time::timeout;
 
 use crate::event_loop::EventLoop;
-use crate::listings::ListedState;
+use crate::listings::{ListedState, Source};
 use crate::long_reads::{self, LongReads, LowPriorityThreads, Share};
 use crate::principal::{Principal, beyond_user, hides_keys};
 use crate::program::{Program, ProgramReader};
@@ -74,8 +74,8 @@ struct Search {
 }
 
 struct Page {
-    /// The state that was kept for the listing, if there is one.
-    kept: Option<Arc<StateMachine>>,
+    /// Rights come from the newest state, but the keys from this one.
+    source: Arc<Source>,
     listed_max: u64,
     bytes_max: u64,
 }
@@ -84,7 +84,7 @@ struct Page {
 struct Searched {
     result: Vec<u8>,
     /// The state of a listing that goes on.
-    listed: Option<Arc<StateMachine>>,
+    listed: Option<Arc<Source>>,
 }
 
 impl Queries {
@@ -208,9 +208,10 @@ impl Search {
         };
         let kept = listing.of(revision);
         let is_kept = kept.is_some();
+        let source = kept.unwrap_or_else(|| Source::of(Arc::clone(&self.state)));
         // An answer for which the budget has no room would be refused again and again.
         let bytes_max = (budget.capacity_bytes() / 8).max(SHORT_BYTES_MAX / 4) as u64;
-        self.page = Some(Page { kept, listed_max, bytes_max: bytes_max.min(PART_BYTES_MAX) });
+        self.page = Some(Page { source, listed_max, bytes_max: bytes_max.min(PART_BYTES_MAX) });
         let Searched { result, listed } = self.run(share, budget).await?;
         match listed {
             Some(state) if !is_kept => listing.keep(revision, state, budget),
@@ -246,14 +247,10 @@ impl Search {
         LONG_QUERIES.compute(move || search.find()).await.ok_or_else(stopping)
     }
 
-    /// The state that has the keys. Rights always come from the newest one.
-    fn source(&self) -> &Arc<StateMachine> {
-        self.page.as_ref().and_then(|page| page.kept.as_ref()).unwrap_or(&self.state)
-    }
-
     fn find_if_short(self) -> ControlFlow<Searched, Search> {
         let is_limited = self.prefixes.is_some() || self.user.is_some();
-        let is_long = ReadCost::of_query(self.source().map(), &self.query, is_limited).is_long();
+        let state = self.page.as_ref().map_or(&self.state, |page| &page.source.state);
+        let is_long = ReadCost::of_query(state.map(), &self.query, is_limited).is_long();
         if is_long { ControlFlow::Continue(self) } else { ControlFlow::Break(self.find()) }
     }
 
@@ -262,9 +259,9 @@ impl Search {
             let found = self.state.find_within(self.prefixes.as_ref(), self.user.as_deref(), &self.query, self.now_ms);
             return Searched { result: encode_found(found), listed: None };
         };
-        let found = self.source().map().range_part(query, *skip, page.bytes_max);
+        let found = page.source.page(query, *skip, page.bytes_max);
         let goes_on = found.as_ref().is_ok_and(|found| found.more && (found.entries.len() as u64) < page.listed_max);
-        let listed = goes_on.then(|| Arc::clone(self.source()));
+        let listed = goes_on.then(|| Arc::clone(&page.source));
         Searched { result: encode_found(found.map(QueryResponse::Range)), listed }
     }
 }

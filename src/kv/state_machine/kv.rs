@@ -28,6 +28,7 @@ mod verification;
 
 pub use entry::Entry;
 pub use importing::{ImportError, Importing};
+pub use range::SortedRange;
 use tree::Tree;
 
 /// Interval in log indexes at which the digest is published, so that replicas with different applied indexes can still

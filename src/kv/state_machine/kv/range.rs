@@ -18,6 +18,13 @@ pub(super) struct Found<'a> {
     keys_only: bool,
 }
 
+/// All entries of a query in its order. They are shared with the map.
+pub struct SortedRange {
+    query: RangeQuery,
+    entries: Vec<Entry>,
+    count: u64,
+}
+
 impl KeyValueMap {
     /// The entries that a query asks for.
     ///
@@ -33,15 +40,18 @@ impl KeyValueMap {
     /// # Errors
     /// As `range`.
     pub fn range_part(&self, query: &RangeQuery, skip: u64, bytes_max: u64) -> Result<RangeResponse, StoreError> {
-        let mut bytes = 0;
-        let has_room = |entry: &Entry| {
-            let is_first = bytes == 0;
-            bytes += RESPONSE_ENTRY_BYTES + shown_bytes(entry, query.keys_only) as u64;
-            bytes <= bytes_max || is_first
-        };
-        // The newest state can be read even if the history is compacted up to it.
-        let revision = if query.revision == self.applied { 0 } else { self.readable(query.revision)? };
-        Ok(self.find_part(query, (revision, skip), |_| true, has_room).into_response())
+        let revision = self.readable_or_newest(query.revision)?;
+        Ok(self.find_part(query, (revision, skip), |_| true, room(bytes_max, query.keys_only)).into_response())
+    }
+
+    /// Sorts a range once for all its parts, whatever the limit of the query.
+    ///
+    /// # Errors
+    /// As `range`.
+    pub fn sorted_range(&self, query: &RangeQuery) -> Result<SortedRange, StoreError> {
+        let (query, revision) = (RangeQuery { limit: 0, ..query.clone() }, self.readable_or_newest(query.revision)?);
+        let Found { entries, count, .. } = self.find_part(&query, (revision, 0), |_| true, |_| true);
+        Ok(SortedRange { query, entries: entries.into_iter().cloned().collect(), count })
     }
 
     /// A page of the newest keys with a prefix.
@@ -83,6 +93,11 @@ impl KeyValueMap {
         Ok(self.find_part(query, (self.readable(query.revision)?, 0), |_| true, |_| true))
     }
 
+    /// The newest state can be read even if the history is compacted up to it.
+    fn readable_or_newest(&self, revision: u64) -> Result<u64, StoreError> {
+        if revision == self.applied { Ok(0) } else { self.readable(revision) }
+    }
+
     /// The same revision, if the history reaches it.
     pub(crate) fn readable(&self, revision: u64) -> Result<u64, StoreError> {
         let forgotten_to = self.history.forgotten_to();
@@ -102,16 +117,16 @@ impl KeyValueMap {
         query: &RangeQuery,
         (revision, skip): (u64, u64),
         mut goes_on: impl FnMut(Option<&Entry>) -> bool,
-        mut has_room: impl FnMut(&Entry) -> bool,
+        has_room: impl FnMut(&Entry) -> bool,
     ) -> Found<'_> {
         let Some(mut bounds) = query.keys.bounds() else { return Found::default() };
         let state = StateAt::new(self, revision, bounds);
-        let mut found = Found { count: state.count(bounds) as u64, keys_only: query.keys_only, ..Found::default() };
+        let found = Found { count: state.count(bounds) as u64, keys_only: query.keys_only, ..Found::default() };
         if query.count_only {
             return found;
         }
         let mut skip = usize::try_from(skip).unwrap_or(usize::MAX);
-        let limit = usize::try_from(query.limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
+        let limit = limit_of(query);
         let is_by_key = query.order == Order::Key;
         if skip > 0 && is_by_key && (query.modified, query.created) == ((0, 0), (0, 0)) {
             (bounds, skip) = state.skip(bounds, query.descending, skip);
@@ -127,14 +142,31 @@ impl KeyValueMap {
             // One more entry tells whether the answer has all.
             false => Either::Right(sorted(matching.collect(), query, skip, limit.saturating_add(1)).into_iter()),
         };
-        for entry in ordered {
-            found.more = found.entries.len() == limit || !has_room(entry);
-            if found.more {
-                break;
-            }
-            found.entries.push(entry);
-        }
-        found
+        found.filled(ordered, limit, has_room)
+    }
+}
+
+impl SortedRange {
+    /// As `KeyValueMap::range_part`; none if the query differs in more than its limit.
+    pub fn part(&self, query: &RangeQuery, skip: u64, bytes_max: u64) -> Option<RangeResponse> {
+        let rest = self.entries.iter().skip(usize::try_from(skip).unwrap_or(usize::MAX));
+        let found = Found { count: self.count, keys_only: query.keys_only, ..Found::default() };
+        (self.query == RangeQuery { limit: 0, ..query.clone() })
+            .then(|| found.filled(rest, limit_of(query), room(bytes_max, query.keys_only)).into_response())
+    }
+}
+
+fn limit_of(query: &RangeQuery) -> usize {
+    usize::try_from(query.limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX)
+}
+
+/// Tells for each entry of a response whether it fits. The first one always does.
+fn room(bytes_max: u64, keys_only: bool) -> impl FnMut(&Entry) -> bool {
+    let mut bytes = 0;
+    move |entry| {
+        let is_first = bytes == 0;
+        bytes += RESPONSE_ENTRY_BYTES + shown_bytes(entry, keys_only) as u64;
+        bytes <= bytes_max || is_first
     }
 }
 
@@ -166,7 +198,23 @@ fn sorted<'a>(mut entries: Vec<&'a Entry>, query: &RangeQuery, skip: usize, coun
     entries
 }
 
-impl Found<'_> {
+impl<'a> Found<'a> {
+    fn filled(
+        mut self,
+        entries: impl Iterator<Item = &'a Entry>,
+        limit: usize,
+        mut has_room: impl FnMut(&Entry) -> bool,
+    ) -> Found<'a> {
+        for entry in entries {
+            self.more = self.entries.len() == limit || !has_room(entry);
+            if self.more {
+                break;
+            }
+            self.entries.push(entry);
+        }
+        self
+    }
+
     pub(super) fn into_response(self) -> RangeResponse {
         let mut scratch = Vec::new();
         let mut copy = |entry: &Entry| match self.keys_only {

@@ -85,6 +85,8 @@ fn compare(map: &KeyValueMap, revision: u64, model: &Model, dice: &mut Dice) {
     assert!(map.history().after_within(revision, &query.keys).eq(watched), "{query:?}");
     let skip = dice.below(KEYS / 4);
     assert_eq!(map.range_part(&query, skip, u64::MAX), Ok(expected(model, &query, skip as usize)), "{skip} {query:?}");
+    let sorted = map.sorted_range(&query).expect("it was readable");
+    assert_eq!(sorted.part(&query, skip, 9_000), map.range_part(&query, skip, 9_000).ok(), "{skip} {query:?}");
 
     (query.order, query.count_only, query.limit) = (Order::Key, false, 0);
     let (all, mut listed) = (expected(model, &query, 0).entries, Vec::new());
