@@ -137,9 +137,9 @@ impl Program {
             || self.held.overdue().is_some_and(|overdue| overdue <= call)
     }
 
-    /// Whether this node's copy was stopped before it answered the call. Another copy may have run it, or none yet.
+    /// Whether this node's copy is stopped, so that its answer does not count. The others may yet skip the call.
     fn is_left_to_others(&self, call: Index) -> bool {
-        self.copy.is_excluded() && self.kept.answer_to(call).is_none()
+        self.copy.is_excluded() && !self.kept.skipped().contains_key(&call)
     }
 
     /// Adds the call in an applied entry: gives it to the program, or leaves it in the log for later.
