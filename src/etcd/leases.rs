@@ -188,7 +188,9 @@ impl Service {
         self.check_capable(ENTRY_VERSION_OF_REQUESTS).await?;
         let view = self.state(false).await?.permit_all_leases(call.login)?;
         let header = Some(self.header(view.etcd_revision, view.term));
-        let user = call.login.user(view.users.as_deref())?.map(str::to_owned);
+        // As in etcd, an empty list needs no valid token.
+        let is_empty = view.content.map().leases().is_empty();
+        let user = if is_empty { None } else { call.login.user(view.users.as_deref())?.map(str::to_owned) };
         let state = view.content;
         let is_long = ReadCost::new(state.map()).and_leases().is_long();
         let all = self.compute(is_long, move || leases::all(&state, user.as_deref())).await?;
