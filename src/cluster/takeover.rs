@@ -211,8 +211,11 @@ impl Takeover {
 pub fn handover_in(directory: &Path) -> Result<Option<Handover>, IdentityError> {
     let identity = layout::identity_dir(directory);
     let Some(file) = NodeFile::read(directory).ok().filter(|_| identity.is_dir()) else { return Ok(None) };
-    let (index, config) = stored_state::read(directory).config.unwrap_or_default();
-    Handover::of_node(&identity, file.cluster_id, index, &config).map(Some)
+    let stored = stored_state::read(directory);
+    let (index, config) = stored.config.unwrap_or_default();
+    let mut handover = Handover::of_node(&identity, file.cluster_id, index, &config)?;
+    handover.last_term = stored.last_term;
+    Ok(Some(handover))
 }
 
 /// The known certificates that keep working.

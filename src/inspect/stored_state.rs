@@ -27,6 +27,8 @@ pub struct StoredState {
     pub snapshot: Option<(Index, Option<SystemTime>)>,
     /// The last complete entry.
     pub durable: Option<u64>,
+    /// The term of that entry, if the whole log after the snapshot was read.
+    pub last_term: Option<u64>,
     /// The newest configuration, with its index.
     pub config: Option<(Index, Config)>,
 }
@@ -41,15 +43,22 @@ pub fn read(node: &Path) -> StoredState {
     let snapshot_config = snapshot.as_ref().and_then(|snapshot| snapshot_file::read_head(&snapshot.path).ok());
     let snapshot_config = snapshot_config.map(|(_, head)| (head.config_index, Config::clone(&head.config)));
     let covered = snapshot.as_ref().map_or(Index(0), |snapshot| snapshot.last.index);
-    let (durable, log_config) =
-        end_of_log(&data, covered).map_or((None, None), |(last, config)| (Some(last.0), config));
-    let config = log_config.into_iter().chain(snapshot_config).max_by_key(|(index, _)| *index);
+    let end = end_of_log(&data, covered, snapshot.as_ref().map(|snapshot| snapshot.last.term.0));
+    let (durable, last_term) = (end.as_ref().map(|end| end.last.0), end.as_ref().and_then(|end| end.term));
+    let config = end.and_then(|end| end.config).into_iter().chain(snapshot_config).max_by_key(|(index, _)| *index);
     let snapshot = snapshot.map(|snapshot| (snapshot.last.index, layout::snapshot_time(&data, snapshot.last)));
-    StoredState { term, snapshot, durable, config }
+    StoredState { term, snapshot, durable, last_term, config }
 }
 
-/// The last complete entry, and the newest configuration after `covered`, if there is one. None if the log is damaged.
-fn end_of_log(data: &Path, covered: Index) -> Option<(Index, Option<(Index, Config)>)> {
+struct LogEnd {
+    last: Index,
+    term: Option<u64>,
+    /// The newest configuration after the snapshot.
+    config: Option<(Index, Config)>,
+}
+
+/// `covered` and `term` belong to the last entry of the snapshot. None if the log is damaged.
+fn end_of_log(data: &Path, covered: Index, mut term: Option<u64>) -> Option<LogEnd> {
     let walk = reader::walk(data).ok()?.starting_at(covered.next());
     let (mut bytes, mut from) = (0, covered.next());
     for (place, segment) in walk.segments().collect::<Vec<_>>().into_iter().rev().enumerate() {
@@ -63,7 +72,7 @@ fn end_of_log(data: &Path, covered: Index) -> Option<(Index, Option<(Index, Conf
     for item in walk.starting_at(from) {
         match item {
             Item::Record { header, payload, .. } => {
-                last = header.id.index;
+                (last, term) = (header.id.index, Some(header.id.term.0));
                 if header.kind == Kind::Config {
                     config = Some((last, decode_config(&payload).ok()?.0));
                 }
@@ -72,5 +81,5 @@ fn end_of_log(data: &Path, covered: Index) -> Option<(Index, Option<(Index, Conf
             Item::Segment(_) | Item::Marker { .. } | Item::TornTail { .. } | Item::Dead { .. } => {}
         }
     }
-    Some((last, config))
+    Some(LogEnd { last, term: term.filter(|_| from <= covered.next()), config })
 }

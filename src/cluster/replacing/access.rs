@@ -69,6 +69,12 @@ impl Situation<'_> {
         if matches!(source, Source::Archive(_)) && !logs.clone().any(is_ahead) {
             return 0;
         }
+        // A pod reads only its own log. The log of a peer that ends in a later term has all that this node had committed.
+        let is_unread = |term: &u64| logs.clone().all(|log| log.last().term.0 != *term);
+        let is_overtaken = |term| self.handovers_of(state.cluster_id).any(|other| other.last_term > Some(term));
+        if state.last_term.filter(is_unread).is_some_and(is_overtaken) {
+            return 0;
+        }
         let newest_term = logs.clone().map(|log| log.last().term.0).chain(archived.and_then(|one| one.last_term)).max();
         let outdated =
             logs.filter(|log| Some(log.last().term.0) < newest_term && state.config_index <= log.last().index.0);

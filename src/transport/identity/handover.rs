@@ -58,6 +58,9 @@ pub struct Handover {
     /// In an archive: the address of the store that the cluster has used last.
     #[serde(default)]
     pub store: Option<String>,
+    /// Of a stopped node: the term of its last entry, if `config_index` is the newest configuration in its log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_term: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -94,6 +97,7 @@ impl Handover {
             witnesses: Some(Vec::from_iter(witness.map(|address| UsedWitness::new(address, config.witness_id())))),
             has_external_ca: false,
             store: None,
+            last_term: None,
         }
     }
 

@@ -214,6 +214,7 @@ impl World {
         let identity = |survivor: &Survivor| {
             let config = end(&survivor.log).config;
             let mut handover = self.handover(at, config);
+            handover.last_term = Some(survivor.read(at, 1).last().term.0);
             if survivor.node != Node::Learner {
                 config.add_spare(&mut handover);
             }

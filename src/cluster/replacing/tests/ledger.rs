@@ -377,9 +377,9 @@ impl World {
         let outdated = cluster.outdated.iter().map(|folder| &folder.access.config);
         let possible = union(known.iter().chain(outdated).map(|config| config.removed));
         known.retain(|config| cluster.log.iter().any(|entry| entry.config == *config));
-        // An identity has no term. Only a log from a later term, beside its own, shows that it was never committed.
+        // Only a log from a later term shows that a configuration was never committed.
         let is_evident = match attempt.decision.source {
-            Source::Survivor(_) => !request.is_of_pod() && known.contains(&attempt.data.config),
+            Source::Survivor(_) => known.contains(&attempt.data.config),
             source => matches!(source, Source::Archive(_)),
         };
         if !is_evident && of_nodes(Some(at)).any(|survivor| !known.contains(&end(&survivor.log).config)) {
