@@ -357,3 +357,18 @@ fn backups_fill_no_disk() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     assert!(reports.iter().map(|report| report.counts.snapshots_taken).sum::<u64>() > 60);
 }
+
+/// R138. Few of the other worlds have copies of a program that both end at calls and give wrong answers.
+#[test]
+#[ignore = "thorough"]
+fn no_answered_call_is_lost_when_the_copy_that_survived_it_is_wrong() {
+    let options = options();
+    let has_wrong_copies = |seed: &u64| {
+        let plan = Plan::of(*seed, &options);
+        plan.has_program && plan.has_wrong_copies && plan.nodes > 2
+    };
+    // In the last two, a leader whose copy was stopped answered a repeated call that was then skipped.
+    let seeds: Vec<u64> = (FIRST_SEED..).filter(has_wrong_copies).take(8).chain([11_103, 14_456]).collect();
+    let reports = super::cores::on_all_cores(&seeds, |seed| run_seed(*seed, &options, false));
+    assert_eq!(broken(&reports, "cargo run -- sim run --time 20s"), Vec::<String>::new());
+}

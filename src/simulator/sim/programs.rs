@@ -51,11 +51,9 @@ impl Fate {
     fn draw(rng: &mut SeededRng, nodes: u64, has_wrong_copies: bool) -> Fate {
         let node = u8::try_from(rng.between(1, nodes)).expect("nodes are few");
         match rng.below(60) {
-            // In worlds with wrong copies, no call ends a copy. Otherwise a wrong copy could be the only one that
-            // survives a call, and the answer would be lost when its state is replaced.
-            0 if !has_wrong_copies => Fate::Deadly,
-            1 if nodes > 2 && !has_wrong_copies => Fate::DeadlyExcept(node),
-            2 if nodes > 2 && !has_wrong_copies => Fate::DeadlyAt(node),
+            0 => Fate::Deadly,
+            1 if nodes > 2 => Fate::DeadlyExcept(node),
+            2 if nodes > 2 => Fate::DeadlyAt(node),
             3 => Fate::HangsAt(node),
             // Only the copy of n1 gives wrong answers, so that most copies are right.
             4 | 5 if nodes > 2 && has_wrong_copies => Fate::WrongAt(1),
