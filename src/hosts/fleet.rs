@@ -212,10 +212,16 @@ impl Fleet {
         let may_move = |Machine { site, .. }: &Machine| {
             self.advertised.get(&site.route.node).is_some_and(|wanted| may_have_moved(site, wanted.as_deref()))
         };
+        // The agent that another cluster has installed may give a new node the user of that cluster.
+        let may_share_user = |machine @ Machine { site, state, .. }: &Machine| {
+            let may_get_node = site.route.is_listed && (site.node().is_none() || machine.damaged_node().is_some());
+            self.locking.is_some() && may_get_node && !state.separates_users
+        };
         // A machine that was lost before an upgrade returns with its old agent.
         let needs_newer_agent = |machine: &Machine| {
             machine.session.has_agent_of_0_3 && matches!(machine.site.state, SiteState::Replaced(_))
-                || machine.session.has_installed_agent && (begins_archive || may_move(machine))
+                || machine.session.has_installed_agent
+                    && (begins_archive || may_move(machine) || may_share_user(machine))
         };
         if result.is_ok() && self.agent == Agent::Installed && self.visited.iter().any(needs_newer_agent) {
             self.agent = Agent::New;

@@ -261,6 +261,9 @@ pub struct HostState {
     /// False from the agent of version 0.2, which reports the node of any user as the host's own.
     #[serde(default)]
     pub has_trust_rule: bool,
+    /// False from an agent of 0.6.0 or earlier, which gives the nodes of all clusters the same user.
+    #[serde(default)]
+    pub separates_users: bool,
     /// The addresses that the host has now, including those of loopback; empty if they are unknown.
     #[serde(default)]
     pub addresses: Vec<IpAddr>,

@@ -268,10 +268,10 @@ async fn wait_until_started(context: &Context, target: &Target) -> Result<bool, 
                     .fix(format!("use --cluster {}", original.name)));
             }
             if selection::nodes(cluster).is_ok_and(|nodes| nodes.is_empty()) && joined::is_managed(cluster) {
-                let way = joined::running_node().and_then(|node| node.status_command());
+                let way = joined::advice_for_managed(&cluster.name);
                 return Err(unavailable(&format!("this user has no record of the node of {} here", cluster.name))
                     .cause("`cluster up` has created it for another user, so nothing was sent")
-                    .fix(way.unwrap_or_else(|| "run this with `sudo -u raftctl`".to_owned())));
+                    .fix(way));
             }
             let failure =
                 stopped(&cluster.name).cause("none of its nodes is running on this machine, so nothing was sent");

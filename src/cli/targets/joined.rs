@@ -200,6 +200,16 @@ impl RunningNode {
     }
 }
 
+/// How to reach a node that `cluster up` has created here. Each cluster on a host may have another user.
+pub fn advice_for_managed(cluster: &str) -> String {
+    let usual = fs::metadata(Path::new(raftctl_cluster::host_record::DATA_HOME).join(cluster));
+    let owner = usual.ok().map(|facts| facts.uid());
+    let running = running_node().filter(|node| owner.is_none_or(|owner| owner == node.owner));
+    running
+        .and_then(|node| node.status_command())
+        .unwrap_or_else(|| format!("run this with `sudo -u {}`", owner.map_or_else(|| "raftctl".to_owned(), user_name)))
+}
+
 /// A node that runs on this machine, although this user has no record of it: another user has joined the cluster, or
 /// the records are gone.
 pub fn running_node() -> Option<RunningNode> {

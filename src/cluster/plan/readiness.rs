@@ -40,6 +40,9 @@ pub struct Demand {
     pub tcp: Vec<SocketAddr>,
     /// For a new cluster: the address of its witness.
     pub witness: Option<String>,
+    /// The addresses of the witness and of the backup. The user of a new node depends on them.
+    #[serde(default)]
+    pub stores: Vec<String>,
 }
 
 /// A UDP packet that must arrive.
@@ -132,6 +135,7 @@ fn demand(spec: &Spec, PlannedNode { site, config, is_new }: &PlannedNode<'_>, i
         udp: config.listen.filter(|listen| listen.port() != 0 && is_other(listen)),
         tcp: services(config).filter(|address| !is_held(address)).collect(),
         witness: spec.witness.clone().filter(|_| is_new_cluster),
+        stores: spec.witness.iter().cloned().chain(spec.facts().remove("backup.to")).collect(),
     }
 }
 

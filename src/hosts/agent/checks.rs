@@ -13,9 +13,10 @@ use raftctl_cluster::spec::is_same_port;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout;
 
-use super::owner::{SERVICE_USER, User};
+use super::owner::User;
 use super::paths::resolved;
 use super::systemd::{self, UNITS};
+use super::users::Users;
 use super::wire::{failed, failed_at};
 use super::{records, trust};
 use crate::protocol::DAMAGE_FIX;
@@ -38,10 +39,10 @@ pub(super) struct Listener {
     tags: BTreeSet<u64>,
 }
 
-pub(super) fn check(needs: &Demand) -> Result<Option<Listener>, Failure> {
+pub(super) fn check(needs: &Demand, users: &Users) -> Result<Option<Listener>, Failure> {
     if let Some((directory, unit, bytes)) = &needs.place {
         let former = needs.former_directory.as_deref().map(resolved);
-        check_directory(directory, *bytes, former == Some(resolved(directory)))?;
+        check_directory(directory, &users.name(), *bytes, former == Some(resolved(directory)))?;
         let (is_former, unit) = (needs.former_unit.as_ref() == Some(unit), Path::new(UNITS).join(unit));
         if unit.is_file() && !is_former {
             return Err(Failure::new(Code::HostUnsuitable, format!("{} belongs to another node", unit.display()))
@@ -83,7 +84,7 @@ fn refuse_port_of_other_cluster(address: SocketAddr, own_unit: Option<&String>) 
         )))
 }
 
-fn check_directory(directory: &Path, bytes: u64, has_former_node: bool) -> Result<(), Failure> {
+fn check_directory(directory: &Path, name: &str, bytes: u64, has_former_node: bool) -> Result<(), Failure> {
     let refused = |cause: String, fix: &str| {
         Err(Failure::new(Code::HostUnsuitable, format!("cannot use {} for its node", directory.display()))
             .cause(cause)
@@ -127,12 +128,9 @@ fn check_directory(directory: &Path, bytes: u64, has_former_node: bool) -> Resul
         let fix = "set another `data_dir`, such as one inside it; if these are files of a damaged node, move them away";
         return refused(format!("it contains {}", place::listed(&files)), fix);
     }
-    let user = User::find(SERVICE_USER);
+    let user = User::find(name);
     if let Some(user) = user.as_ref().filter(|user| user.name().is_none()) {
-        return refused(
-            format!("the group {} of the user {SERVICE_USER} does not exist", user.gid),
-            "create that group",
-        );
+        return refused(format!("the group {} of the user {name} does not exist", user.gid), "create that group");
     }
     let is_closed = |above: &&Path| {
         let may_enter = |facts: std::fs::Metadata| {
@@ -142,7 +140,7 @@ fn check_directory(directory: &Path, bytes: u64, has_former_node: bool) -> Resul
         above.metadata().is_ok_and(|facts| !may_enter(facts))
     };
     if let Some(above) = all_above().find(is_closed) {
-        return refused(format!("the user {SERVICE_USER} may not enter {}", above.display()), OTHER);
+        return refused(format!("the user {name} may not enter {}", above.display()), OTHER);
     }
     let disk = directory.ancestors().find(|path| path.exists()).unwrap_or(directory);
     let free = layout::disk_free_bytes(disk).map_err(failed_at("read", disk))?;

@@ -20,10 +20,11 @@ use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, NodeFile, RunFile};
 use raftctl_transport::identity::{AUTHORITY_KEY_FILE, Authority, CertificateFacts, read_certificates};
 
-use super::owner::{self, SERVICE_HOME, SERVICE_USER, User};
+use super::owner::{self, User};
 use super::store::{self, Store};
 use super::systemd::{self, UNITS};
 use super::units::{self, Unit};
+use super::users::{SERVICE_USER, Users, home_of};
 use super::wire::{failed_at, output_of};
 use super::{binary, records, service, set_aside, trust};
 use crate::binaries::hash_of;
@@ -38,7 +39,7 @@ pub(super) fn look(store: &mut Store, cluster: &str, in_file: Option<&Path>) -> 
     let (saved, units) = (records::read(cluster)?, units::of_nodes());
     let mut state = HostState { time_s: jiff::Timestamp::now().as_second(), boot: boot(), ..HostState::default() };
     state.read_only = saved.iter().map(|one| one.data_dir.clone()).chain([UNITS.into()]).find(|one| is_read_only(one));
-    (state.has_trust_rule, state.addresses) = (true, addresses());
+    (state.has_trust_rule, state.separates_users, state.addresses) = (true, true, addresses());
     let (places, strangers) = places(cluster, saved.as_ref(), &units, in_file)?;
     let former = former_members(cluster, &places);
     let node = only_node(cluster, places)?;
@@ -142,7 +143,7 @@ fn note_takeover(state: &mut HostState, record: &HostRecord, is_removed: bool) -
         state.unchecked = units::unchecked(&record.unit);
         command = format!("{command} {}", units::former_command(&record.unit)?);
     } else if !is_removed {
-        state.owner = Some(User::owning(directory)?.name().ok_or_else(|| without_owner(directory))?);
+        state.owner = Some(User::owning(directory)?.name().ok_or_else(|| without_owner(&record.cluster, directory))?);
     }
     state.dropped = units::dropped_options(&command);
     let command = Path::new(store::COMMAND);
@@ -224,11 +225,18 @@ fn refuse_strangers(cluster: &str, strangers: &BTreeSet<PathBuf>) -> Result<(), 
 }
 
 /// A reinstalled host has lost the user of the files on its data disk. systemd starts no service without the group.
-fn without_owner(directory: &Path) -> Failure {
-    Failure::new(Code::HostUnsuitable, format!("the user or the group of {} does not exist", directory.display())).fix(format!(
-        "on that host: groupadd --force --system {SERVICE_USER}; useradd --system --gid {SERVICE_USER} --home-dir {SERVICE_HOME} {SERVICE_USER}; chown -R {SERVICE_USER}:{SERVICE_USER} {}\nif that user exists: usermod --gid {SERVICE_USER} {SERVICE_USER}",
-        quoted_path(directory)
-    ))
+fn without_owner(cluster: &str, directory: &Path) -> Failure {
+    let (name, shown) = (Users::of(cluster).name(), quoted_path(directory));
+    let home = quoted_path(&home_of(&name));
+    let mut fix = format!(
+        "on that host: groupadd --force --system {name}; useradd --system --gid {name} --home-dir {home} {name}; \
+         chown -R {name}:{name} {shown}\nif that user exists: usermod --gid {name} {name}"
+    );
+    if name != SERVICE_USER {
+        fix.push_str(&format!("\nif its witness or backup is a directory, only run: chown -R {SERVICE_USER}: {shown}"));
+    }
+    Failure::new(Code::HostUnsuitable, format!("the user or the group of {} does not exist", directory.display()))
+        .fix(fix)
 }
 
 fn process_of(store: &mut Store, run: &RunFile, program: &Path) -> Result<Process, Failure> {

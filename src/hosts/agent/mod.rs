@@ -20,6 +20,7 @@ mod store;
 mod systemd;
 mod trust;
 mod units;
+mod users;
 mod wire;
 
 use std::fs::File;
@@ -31,6 +32,7 @@ use self::checks::Listener;
 pub use self::look::{NodeUnits, unit_of_node};
 pub use self::owner::serve as serve_as_owner;
 use self::store::Store;
+use self::users::Users;
 use raftctl_diagnostic::Failure;
 
 use self::wire::{Wire, failed};
@@ -44,13 +46,15 @@ struct Agent {
     store: Store,
     lock: Option<File>,
     listener: Option<Listener>,
+    users: Users,
 }
 
 /// Answers the requests on stdin until it closes.
 pub fn serve() -> Result<(), Failure> {
     raftctl_system::pipes::refuse();
     let store = Store::new()?;
-    let mut agent = Agent { wire: Wire::open(store.agent())?, store, lock: None, listener: None };
+    let mut agent =
+        Agent { wire: Wire::open(store.agent())?, store, lock: None, listener: None, users: Users::default() };
     while let Some(message) = agent.wire.next_message() {
         let request = serde_json::from_slice(&message).map_err(failed("its raftctl does not know this request"));
         let result = request.and_then(|request| agent.answer(request));
@@ -69,33 +73,37 @@ impl Agent {
             // The node needs the address now.
             self.listener = None;
         }
-        let Agent { wire, store, listener, .. } = self;
+        let Agent { wire, store, listener, users, .. } = self;
         match request {
             Request::Lock { session, holder } => value(self.lock(session, &holder)),
             Request::LockHolder => {
                 value(lock::holder(LOCK_FILE.as_ref()).map_err(failed(format!("cannot read {LOCK_FILE}"))))
             }
-            Request::Look { cluster, data_dir } => {
-                value(wire::or_give_up(|| look::look(store, &cluster, data_dir.as_deref()).map(look::with_users_unit)))
-            }
+            Request::Look { cluster, data_dir } => value(wire::or_give_up(|| {
+                let state = look::look(store, &cluster, data_dir.as_deref())?;
+                users.note_node(&cluster, state.record.as_ref());
+                Ok(look::with_users_unit(state))
+            })),
             Request::FindOldNodes(nodes) => value(owner::find_old_nodes(store.agent(), nodes)),
             Request::FindBinary { hash } => value(store.find(&hash)),
             Request::PutBinary { hash } => value(store.put(&hash, |file| wire.receive(file))),
             Request::GetBinary { hash } => value(store.open(&hash).and_then(|file| wire.send_file(file))),
             Request::Check(needs) => {
                 *listener = None;
-                value(checks::check(&needs).map(|new| *listener = new))
+                value(checks::check(&needs, users.note_stores(&needs.stores)).map(|new| *listener = new))
             }
             Request::Probe(targets) => value(checks::probe(listener, &targets)),
             Request::Heard => value(listener.as_mut().map_or(Ok(Vec::new()), Listener::heard)),
-            Request::ReadBackup { hash } => value(node::read_backup(wire, &hash)),
-            Request::TryProgram(command) => {
-                value(node::service_user().and_then(|user| program::try_out(&user, &command)))
-            }
+            Request::ReadBackup { hash } => value(node::read_backup(wire, &users.create()?, &hash)),
+            Request::TryProgram(command) => value(program::try_out(&users.create()?, &command)),
             Request::TryStore { data_dir, store: trial } => {
-                value(owner::try_store(store.agent(), data_dir.as_deref(), trial))
+                let user = users.note_stores(&trial.config.to).for_check(data_dir.as_deref())?;
+                value(owner::try_store(store.agent(), &user, trial))
             }
-            Request::ListArchives(trial) => value(owner::list_archives(store.agent(), trial)),
+            Request::ListArchives(trial) => {
+                let user = users.note_stores(&trial.config.to).for_check(None)?;
+                value(owner::list_archives(store.agent(), &user, trial))
+            }
             Request::ListArchivesOfNode { data_dir, address } => {
                 value(owner::list_archives_of_node(store.agent(), data_dir, address))
             }
@@ -105,7 +113,7 @@ impl Agent {
             Request::MarkArchive { data_dir } => value(owner::mark_archive(store.agent(), data_dir)),
             Request::ReadHandover { data_dir } => value(owner::read_handover(store.agent(), data_dir)),
             Request::SaveSecrets { data_dir, secrets } => value(owner::save_secrets(store.agent(), data_dir, secrets)),
-            Request::Prepare(new) => value(node::prepare(store, wire, *new)),
+            Request::Prepare(new) => value(node::prepare(store, wire, users, *new)),
             Request::Save(record) => value(node::save(store, &record)),
             Request::Start { record, config, restart, peers } => {
                 value(node::start(store, &record, config, peers, restart))
@@ -118,10 +126,12 @@ impl Agent {
             Request::Examine { data_dir } => value(owner::examine(store.agent(), &data_dir)),
             Request::SaveState { data_dir } => value(run::save_state(store.agent(), wire, &data_dir)),
             Request::ReadWitness { data_dir, witness } => {
-                value(owner::read_witness(store.agent(), data_dir.as_deref(), witness))
+                let user = users.for_witness(data_dir.as_deref(), &witness.address)?;
+                value(owner::read_witness(store.agent(), &user, witness))
             }
             Request::CloseWitness { data_dir, witness } => {
-                value(owner::close_witness(store.agent(), data_dir.as_deref(), witness))
+                let user = users.for_witness(data_dir.as_deref(), &witness.address)?;
+                value(owner::close_witness(store.agent(), &user, witness))
             }
             Request::NoteSuccessor { data_dir, note } => value(owner::note_successor(store.agent(), data_dir, note)),
             Request::Run(invocation) => value(run::run(store.agent(), wire, &invocation)),

@@ -1,34 +1,35 @@
 //! Creates, starts and removes the node on this host. Each step can be repeated after a crash.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs;
 use std::io;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
-use std::process::Command;
 
 use raftctl_cluster::atomic_file::Temporary;
 use raftctl_cluster::host_record::{DATA_HOME, HostRecord};
+use raftctl_cluster::joined::paths_in;
 use raftctl_cluster::place;
 use raftctl_cluster::spec::NodeConfig;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::ENTRY_VERSION_OF_SUCCESSION;
 use raftctl_storage::layout;
 
-use super::owner::{Job, SERVICE_HOME, SERVICE_USER, User};
+use super::owner::{Job, User};
 use super::store::{self, Store};
+use super::users::{Users, create_for, is_home};
 use super::wire::{Wire, failed, failed_at, output_of};
 use super::{look, records, service, set_aside, trust, units};
 use crate::protocol::{NewNode, Origin};
 
 /// Creates the node's directory with the binary that the cluster runs, which may be older than this agent.
-pub(super) fn prepare(store: &mut Store, wire: &Wire, new: NewNode) -> Result<HostRecord, Failure> {
+pub(super) fn prepare(store: &mut Store, wire: &Wire, users: &mut Users, new: NewNode) -> Result<HostRecord, Failure> {
     let NewNode { mut record, config, origin, takeover } = new;
-    let (user, directory) = (service_user()?, record.data_dir.clone());
+    users.note_stores(record.files.witnesses().chain(record.files.backup_directories().map(String::as_str)));
+    let (user, directory) = (users.create()?, record.data_dir.clone());
     let (backup, mut input) = (backup_file(), String::new());
     // If the connection is lost or the disk is full, a former node is still in its place.
     if matches!(origin, Origin::Backup) {
-        receive(wire, backup.path())?;
+        receive(wire, &user, backup.path())?;
     }
     records::write(&record)?;
     set_aside::make_room(&directory)?;
@@ -89,50 +90,22 @@ fn backup_file() -> Temporary {
     Temporary::for_data(&Path::new(DATA_HOME).join(".backup"))
 }
 
-/// Saves the backup in a file of the service user, and returns that user.
-fn receive(wire: &Wire, path: &Path) -> Result<User, Failure> {
+/// Saves the backup in a file of this user.
+fn receive(wire: &Wire, user: &User, path: &Path) -> Result<(), Failure> {
     let created = fs::create_dir_all(DATA_HOME).and_then(|()| raftctl_cluster::private_file::create(path));
-    let (mut file, user) = (created.map_err(failed_at("write", path))?, service_user()?);
-    wire.receive(&mut file).and_then(|()| user.give(&file)).map_err(failed_at("write", path))?;
-    Ok(user)
+    let mut file = created.map_err(failed_at("write", path))?;
+    wire.receive(&mut file).and_then(|()| user.give(&file)).map_err(failed_at("write", path))
 }
 
-pub(super) fn read_backup(wire: &Wire, hash: &str) -> Result<(), Failure> {
+pub(super) fn read_backup(wire: &Wire, user: &User, hash: &str) -> Result<(), Failure> {
     let backup = backup_file();
-    let mut command = receive(wire, backup.path())?.command(&store::path(hash)?);
+    receive(wire, user, backup.path())?;
+    let mut command = user.command(&store::path(hash)?);
     command.args(["snapshot", "show", "-o", "json"]).arg(backup.path());
     output_of(&mut command, &[]).map(drop).map_err(|mut failure| {
         failure.what = "the binary for its node cannot read the backup".to_owned();
         failure.fix("use a newer binary, or an older backup")
     })
-}
-
-pub(super) fn service_user() -> Result<User, Failure> {
-    if User::find(SERVICE_USER).is_none() {
-        let group = if has_group() { format!("--gid={SERVICE_USER}") } else { "--user-group".to_owned() };
-        let options = ["--system", &group, "--no-create-home", "--shell", "/usr/sbin/nologin", "--home-dir"];
-        output_of(Command::new("useradd").args(options).args([SERVICE_HOME, SERVICE_USER]), &[])?;
-    }
-    let user = User::find(SERVICE_USER)
-        .ok_or_else(|| Failure::new(Code::HostUnsuitable, format!("there is no user {SERVICE_USER}")))?;
-    create_for(&user, Path::new(SERVICE_HOME))?;
-    Ok(user)
-}
-
-fn has_group() -> bool {
-    output_of(Command::new("getent").args(["group", SERVICE_USER]), &[]).is_ok()
-}
-
-fn create_for(user: &User, directory: &Path) -> Result<(), Failure> {
-    let create = || {
-        // The target of a broken link is not created, because its disk may not be mounted.
-        trust::resolve(directory).and_then(|_| fs::create_dir_all(directory))?;
-        let opened = trust::inside(directory, |here| File::open(here))?;
-        opened.set_permissions(fs::Permissions::from_mode(0o700))?;
-        user.give(&opened)?;
-        place::sync_parent(directory)
-    };
-    create().map_err(failed_at("create", directory))
 }
 
 /// Deletes the directory of a node, and a link to it. The root of a volume stays, with its `lost+found`.
@@ -192,7 +165,8 @@ pub(super) fn save(store: &mut Store, record: &HostRecord) -> Result<(), Failure
     // A reinstalled host has lost the link by which the commands of the service user find the node.
     let owner = User::owning(&record.data_dir)?;
     if owner.is_ours && !owner.place_of(&record.cluster).join("nodes").join(&record.node).exists() {
-        service_user()?.work(store.agent(), &Job::Record { data_dir: record.data_dir.clone() })?;
+        create_for(&owner, &owner.home)?;
+        owner.work(store.agent(), &Job::Record { data_dir: record.data_dir.clone() })?;
     }
     let (data_dir, nodes) = (record.data_dir.clone(), record.files.old_nodes.clone());
     if !nodes.is_empty() || data_dir.join(layout::OLD_NODES_FILE).exists() {
@@ -294,10 +268,10 @@ pub(super) fn clean(store: &Store) -> Result<(), Failure> {
     store
         .keep_only(binaries.map(|binary| binary.hash.clone()).collect(), &others)
         .map_err(failed("cannot remove old binaries"))?;
-    let names = fs::read_dir(DATA_HOME).into_iter().flatten().flatten().map(|entry| entry.path()).collect::<Vec<_>>();
-    // The user always stays. It may own keys or backups anywhere, and the next new user would get them with its id.
-    if records.is_empty() && names == [Path::new(SERVICE_HOME)] && has_no_files(Path::new(SERVICE_HOME)) {
-        fs::remove_dir_all(SERVICE_HOME).map_err(failed_at("remove", Path::new(SERVICE_HOME)))?;
+    let paths: Vec<_> = paths_in(Path::new(DATA_HOME)).collect();
+    // Users always stay. They may own keys or backups anywhere, and the next new user would get those with their id.
+    if records.is_empty() && !paths.is_empty() && paths.iter().all(|path| is_home(path) && has_no_files(path)) {
+        paths.iter().try_for_each(|home| fs::remove_dir_all(home).map_err(failed_at("remove", home)))?;
         // It may be a mount point.
         let _ = fs::remove_dir(DATA_HOME);
     }

@@ -30,18 +30,13 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::trust;
+use super::users::{SERVICE_USER, home_of};
 use super::wire::{failed, failed_at, output_of};
 use crate::backup::archive_failure;
 use crate::former_member::give_up_keys;
 use crate::old_witness;
 use crate::protocol::Refusal;
 use crate::protocol::{Examined, Signed, StoreTrial};
-
-/// The user who runs new nodes.
-pub(super) const SERVICE_USER: &str = "raftctl";
-
-/// The home of that user. No cluster has this name.
-pub(super) const SERVICE_HOME: &str = "/var/lib/raftctl/.home";
 
 /// The id of the user and of the group `nobody`.
 const NOBODY: u32 = 65_534;
@@ -50,8 +45,7 @@ const NOBODY: u32 = 65_534;
 pub(super) struct User {
     pub uid: u32,
     pub gid: u32,
-    /// The value of `RAFTCTL_HOME` for this user.
-    state: PathBuf,
+    pub home: PathBuf,
     /// Whether `cluster up` has created this user.
     pub is_ours: bool,
 }
@@ -141,13 +135,14 @@ impl User {
     pub(super) fn find(name: &str) -> Option<User> {
         let line = output_of(Command::new("getent").args(["passwd", name]), &[]).ok()?;
         let [name, _, uid, gid, _, home, ..] = line.trim().split(':').collect::<Vec<_>>()[..] else { return None };
-        let state = Path::new(if name == SERVICE_USER { SERVICE_HOME } else { home }).join(".local/state/raftctl");
-        Some(User { uid: uid.parse().ok()?, gid: gid.parse().ok()?, state, is_ours: home == SERVICE_HOME })
+        let is_ours = Path::new(home) == home_of(name);
+        let home = if name == SERVICE_USER { home_of(name) } else { home.into() };
+        Some(User { uid: uid.parse().ok()?, gid: gid.parse().ok()?, home, is_ours })
     }
 
     /// A user without any rights, who tries binaries. They may come from the user of a node on another host.
     pub(super) fn nobody() -> User {
-        User { uid: NOBODY, gid: NOBODY, state: PathBuf::from("/nonexistent"), is_ours: false }
+        User { uid: NOBODY, gid: NOBODY, home: PathBuf::from("/nonexistent"), is_ours: false }
     }
 
     /// The user of the node in `directory`, which itself may belong to root.
@@ -176,9 +171,14 @@ impl User {
         groups.split_whitespace().filter_map(|group| group.parse().ok()).collect()
     }
 
+    /// The value of `RAFTCTL_HOME` for this user.
+    pub(super) fn state(&self) -> PathBuf {
+        self.home.join(".local/state/raftctl")
+    }
+
     /// The directory in which this user's commands keep a cluster.
     pub(super) fn place_of(&self, cluster: &str) -> PathBuf {
-        self.state.join(cluster)
+        self.state().join(cluster)
     }
 
     /// None unless the system knows this user and its group.
@@ -201,7 +201,7 @@ impl User {
             command.uid(self.uid).gid(self.gid);
         }
         command.env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default());
-        command.env("RAFTCTL_HOME", &self.state).env("RAFTCTL_OUTPUT", "json");
+        command.env("RAFTCTL_HOME", self.state()).env("RAFTCTL_OUTPUT", "json");
         command
     }
 
@@ -243,20 +243,13 @@ pub(super) fn examine(agent: &Path, directory: &Path) -> Result<Examined, Failur
     serde_json::from_str(&said).map_err(failed("cannot read the position of its node"))
 }
 
-/// The user of the node in `directory`, or else that of new nodes. A check creates no user, so until the service user
-/// exists, it has the rights of nobody.
-fn node_user(directory: Option<&Path>) -> Result<User, Failure> {
-    let user = directory.map(User::owning).transpose()?.or_else(|| User::find(SERVICE_USER));
-    Ok(user.unwrap_or_else(User::nobody))
-}
-
-pub(super) fn try_store(agent: &Path, directory: Option<&Path>, trial: Box<StoreTrial>) -> Result<(), Failure> {
-    let tried = node_user(directory)?.use_store(agent, &Job::TryStore(trial));
+pub(super) fn try_store(agent: &Path, user: &User, trial: Box<StoreTrial>) -> Result<(), Failure> {
+    let tried = user.use_store(agent, &Job::TryStore(trial));
     tried.map_err(|error| Failure { what: "the check of the backup has failed".to_owned(), ..error })
 }
 
-pub(super) fn list_archives(agent: &Path, trial: Box<StoreTrial>) -> Result<Vec<FolderFacts>, Failure> {
-    let listed = node_user(None)?.use_store(agent, &Job::ListArchives(trial));
+pub(super) fn list_archives(agent: &Path, user: &User, trial: Box<StoreTrial>) -> Result<Vec<FolderFacts>, Failure> {
+    let listed = user.use_store(agent, &Job::ListArchives(trial));
     listed.map_err(|error| Failure { what: "cannot list the archives".to_owned(), ..error })
 }
 
@@ -279,19 +272,15 @@ pub(super) fn read_handover(agent: &Path, data_dir: PathBuf) -> Result<Option<Ha
 
 pub(super) fn read_witness(
     agent: &Path,
-    directory: Option<&Path>,
+    user: &User,
     witness: NamedWitness,
 ) -> Result<Result<WitnessContents, String>, Failure> {
-    let answer = node_user(directory)?.work(agent, &Job::ReadWitness(witness))?;
+    let answer = user.work(agent, &Job::ReadWitness(witness))?;
     serde_json::from_str(&answer).map_err(failed("cannot read the contents of the witness"))
 }
 
-pub(super) fn close_witness(
-    agent: &Path,
-    directory: Option<&Path>,
-    witness: NamedWitness,
-) -> Result<Result<(), String>, Failure> {
-    let answer = node_user(directory)?.work(agent, &Job::CloseWitness(witness))?;
+pub(super) fn close_witness(agent: &Path, user: &User, witness: NamedWitness) -> Result<Result<(), String>, Failure> {
+    let answer = user.work(agent, &Job::CloseWitness(witness))?;
     serde_json::from_str(&answer).map_err(failed("cannot read whether the witness is fenced"))
 }
 

@@ -3,6 +3,7 @@
 use std::fs;
 
 use super::{ONE, UNIT, WITH_LEARNER, is_empty};
+use crate::common::released_binary;
 use crate::hosts::machines::{Machines, assert_has, install};
 
 /// Creates and runs a node of eve, who has no sudo.
@@ -121,6 +122,52 @@ pub fn names_in_the_node_file_reach_neither_a_unit_nor_a_path(machines: &Machine
     }
     assert!(fs::read(machines.file(1, UNIT)).unwrap() == unit && !machines.file(1, "/etc/stray").is_symlink());
     fs::write(&node_file, text).unwrap();
+}
+
+#[test]
+#[ignore = "thorough"]
+fn clusters_on_one_host_cannot_read_each_other_and_keep_their_users() {
+    let Some(machines) = Machines::with_cluster(1, ONE) else { return };
+    let file = "cluster: other\nnodes: [{name: a, host: h1, listen: '10.0.0.1:7102'}]\n";
+    let install_released_agent = || {
+        let Some(released) = released_binary() else { return };
+        machines.on(1, "rm /usr/local/lib/raftctl/agent-1");
+        install(&released, &machines.file(1, "/usr/local/lib/raftctl/agent-1"));
+    };
+    machines.write("other.yaml", file);
+    install_released_agent();
+    machines.ok("cluster up other.yaml");
+    install_released_agent();
+    machines.ok("cluster restart a --wait healthy --cluster other");
+    let owners = || machines.on(1, "cd /var/lib/raftctl; stat -c %U prod/data other/data");
+    assert_eq!(owners(), "raftctl\nraftctl-other\n");
+    for (user, own, foreign) in [("raftctl", "prod", "other"), ("raftctl-other", "other", "prod")] {
+        machines.on(1, &format!("cd /; sudo -u {user} raftctl status --wait healthy --timeout 120s"));
+        let read =
+            |cluster| machines.ssh(1, &format!("sudo -u {user} cat /var/lib/raftctl/{cluster}/identity/key.pem"));
+        assert_eq!(read(own).exit, 0);
+        assert_has(&read(foreign).stderr, &["Permission denied"]);
+    }
+
+    // A restore deletes the node first, and `raftctl` is free by then.
+    machines.ok("snapshot save other.snap --cluster other");
+    machines.ok("cluster down prod --purge --yes");
+    machines.ok("cluster up other.yaml --fresh --restore other.snap --yes");
+    machines.ok("cluster up prod.yaml");
+    assert_eq!(owners(), "raftctl\nraftctl-other\n");
+
+    machines.ok("cluster down other --purge --yes");
+    machines.on(1, "install -d -o raftctl -m 700 /var/archive");
+    machines.write("other.yaml", &format!("{file}backup: {{to: /var/archive, encrypt: false}}\n"));
+    machines.ok("cluster up other.yaml");
+    assert_eq!(owners(), "raftctl\nraftctl\n", "a share needs the same user on all hosts");
+    machines.write("other.yaml", file);
+    machines.ok("cluster up other.yaml --fresh --yes");
+    assert_eq!(owners(), "raftctl\nraftctl\n", "a node keeps a user that it shares, too");
+
+    machines.ok("cluster down other --purge --yes");
+    machines.ok("cluster down prod --purge --yes");
+    assert_eq!(machines.ssh(1, "find /var/lib/raftctl").stdout, "", "a purge leaves no home");
 }
 
 pub fn a_link_in_the_directory_of_a_node_does_not_reveal_a_file_of_root(machines: &Machines) {
