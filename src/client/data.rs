@@ -419,7 +419,7 @@ impl ReplyKind {
             }
             (Kind::Read, _) => return Err(unexpected_response("a read")),
             (kind, reply) => {
-                let Found { at, result, node } = Found::of(reply)?;
+                let Found { at, result, node, .. } = Found::of(reply)?;
                 let at =
                     if let Kind::ValueAt(revision) | Kind::Range(revision @ 1..) = kind { Index(revision) } else { at };
                 let result = match result {

@@ -1,13 +1,13 @@
 //! Reads a range of keys in pages that all show one state.
 //!
-//! Later pages name the revision of the first one. The node that has sent a page keeps that state for the connection.
+//! Later pages name the revision of the first one. The node that has sent a page keeps that state.
 //! Any other node can send the next page as long as its history reaches the revision.
 
 use std::time::{Duration, Instant};
 
 use raftctl_kv::api::{Consistency, LISTING_IDLE_TIME_MAX, SCAN_ITEMS_MAX};
 use raftctl_kv::codec::client::{Question, WireAsk, encode_query};
-use raftctl_kv::state_machine::{Order, QueryResponse, RangeQuery, RangeResponse, StoreError, StoreQuery};
+use raftctl_kv::state_machine::{LeaseInfo, Order, QueryResponse, RangeQuery, RangeResponse, StoreError, StoreQuery};
 use raftctl_raft::{Index, NodeId};
 
 use crate::calls::unexpected_response;
@@ -17,9 +17,8 @@ use crate::{Aim, Client, ClientError};
 /// Number of entries in the first page, which a reader that wants only a few should get quickly.
 const FIRST_PAGE_ITEMS: u64 = 1_000;
 
-/// Interval at which a caller that asks for no page calls `Listing::keep`. A crowded node closes a connection that is
-/// unused for 30 s.
-pub const LISTING_KEEP_INTERVAL: Duration = Duration::from_secs(10);
+/// Interval at which a caller that asks for no page calls `Listing::keep`.
+pub const LISTING_KEEP_INTERVAL: Duration = Duration::from_secs(LISTING_IDLE_TIME_MAX.as_secs() / 5);
 
 /// A range that is being read.
 pub struct Listing {
@@ -41,6 +40,9 @@ pub struct Listing {
 /// One page of a listing.
 pub struct Page {
     pub range: RangeResponse,
+    /// The ids and TTLs of the leases of its keys. A node of 0.6.0 names none, and a node that reads from its history
+    /// only those that still exist.
+    pub leases: Vec<LeaseInfo>,
     /// The revision of all pages.
     pub at: Index,
     /// Name of the node that answered.
@@ -57,7 +59,9 @@ pub enum ListingError {
     Store(StoreError),
     #[error(
         "{node} no longer keeps the keys as of revision {revision}, and later writes have pushed that revision out of \
-         the history. A node keeps them unless it stops, loses the connection, is short of memory, or runs 0.6.0"
+         the history. A node keeps them unless it stops, is short of memory, runs 0.6.0, or hears nothing of \
+         the listing for {} s",
+        LISTING_IDLE_TIME_MAX.as_secs()
     )]
     StateLost { node: String, revision: u64 },
 }
@@ -153,6 +157,6 @@ impl Listing {
             client.router.prefer(keeper.id, client.now() + LISTING_IDLE_TIME_MAX);
         }
         let at = if self.query.revision == 0 { found.at } else { Index(self.query.revision) };
-        Ok(Page { range, at, node: found.node })
+        Ok(Page { range, leases: found.leases, at, node: found.node })
     }
 }

@@ -4,8 +4,10 @@
 use std::time::{Duration, Instant};
 
 use raftctl_kv::api::Consistency;
-use raftctl_kv::codec::client::{Question, WireAsk, decode_found, encode_query, released};
-use raftctl_kv::state_machine::{LeaseId, QueryResponse, QueryResult, RangeQuery, RangeResponse, StoreQuery};
+use raftctl_kv::codec::client::{Question, WireAsk, decode_page, encode_query, released};
+use raftctl_kv::state_machine::{
+    LeaseId, LeaseInfo, QueryResponse, QueryResult, RangeQuery, RangeResponse, StoreQuery,
+};
 use raftctl_raft::Index;
 
 use crate::calls::unexpected_response;
@@ -21,6 +23,8 @@ pub struct Found {
     pub result: QueryResult,
     /// Name of the node that answered.
     pub node: String,
+    /// For a page of a listing: the leases of its keys.
+    pub(crate) leases: Vec<LeaseInfo>,
 }
 
 impl Found {
@@ -30,8 +34,8 @@ impl Found {
     /// The reply belongs to another kind of request, or is of a later version.
     pub fn of(reply: Reply) -> Result<Found, ClientError> {
         let (result, at) = released::found_in(reply.answer).ok_or_else(|| unexpected_response("a query"))?;
-        let result = decode_found(result).map_err(|_| unexpected_response("a query"))?;
-        Ok(Found { at, result, node: reply.node })
+        let (result, leases) = decode_page(result).map_err(|_| unexpected_response("a query"))?;
+        Ok(Found { at, result, node: reply.node, leases })
     }
 }
 

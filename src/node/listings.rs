@@ -1,11 +1,13 @@
 //! Keeps the state of a listing between its pages, so that it outlives the history.
 //!
-//! A connection has at most one such state. It needs more memory with every write, so it ends with the last page, with
-//! the connection, after a time without use, and when memory is short.
+//! A connection has at most one such state. It needs more memory with every write, so it ends with the last page, after
+//! a time without use, and when memory is short. It outlives the connection, because a client replaces a connection
+//! that was silent for a moment.
 
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
-use raftctl_kv::api::LISTING_IDLE_TIME_MAX;
+use raftctl_kv::api::{ClientId, LISTING_IDLE_TIME_MAX};
 use raftctl_kv::state_machine::kv::SortedRange;
 use raftctl_kv::state_machine::{Order, RangeQuery, RangeResponse, StateMachine, StoreError};
 use raftctl_system::threads::Threads;
@@ -15,6 +17,39 @@ use tokio::time::timeout;
 
 /// Freeing an old copy of the state may take too long for the event loop.
 static FREEING: Threads = Threads::new("listing", 1);
+
+/// Maximum number of states that are kept for connections that have ended.
+const LEFT_MAX: usize = 16;
+
+/// The listings of all connections.
+#[derive(Default)]
+pub struct Listings {
+    open: BTreeMap<ClientId, ListedState>,
+    /// Those of connections that have ended, the oldest first.
+    left: VecDeque<ListedState>,
+}
+
+impl Listings {
+    /// The place of this connection. If it lacks the state of this revision, it gets that of another connection.
+    pub fn of(&mut self, client: ClientId, revision: u64, budget: &Arc<Budget>) -> ListedState {
+        let own = self.open.entry(client).or_default().clone();
+        if revision > 0
+            && own.of(revision).is_none()
+            && let Some(state) = self.left.iter().chain(self.open.values()).find_map(|other| other.of(revision))
+        {
+            own.keep(revision, state, budget);
+        }
+        own
+    }
+
+    pub fn note_closed(&mut self, client: ClientId) {
+        self.left.extend(self.open.remove(&client));
+        self.left.retain(|listed| listed.lock().as_ref().is_some_and(|kept| !kept.used.is_closed()));
+        if self.left.len() > LEFT_MAX {
+            self.left.pop_front();
+        }
+    }
+}
 
 /// What the pages of a listing are read from.
 pub struct Source {

@@ -5,12 +5,11 @@
 
 use core::ops::ControlFlow;
 use core::time::Duration;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use raftctl_kv::api::{Answer, ClientId, Consistency, Refused, Response};
-use raftctl_kv::codec::client::{Question, WireAnswer, WireResponse, decode_query, encode_found};
+use raftctl_kv::codec::client::{Question, WireAnswer, WireResponse, decode_query, encode_found, encode_page};
 use raftctl_kv::read_cost::{ReadCost, SHORT_BYTES_MAX};
 use raftctl_kv::state_machine::queries::PART_BYTES_MAX;
 use raftctl_kv::state_machine::{Need, Prefixes, QueryResponse, StateMachine, StoreQuery};
@@ -23,7 +22,7 @@ use tokio::sync::mpsc::{self, OwnedPermit};
 use tokio::time::timeout;
 
 use crate::event_loop::EventLoop;
-use crate::listings::{ListedState, Source};
+use crate::listings::{ListedState, Listings, Source};
 use crate::long_reads::{self, LongReads, LowPriorityThreads, Share};
 use crate::principal::{Principal, beyond_user, hides_keys};
 use crate::program::{Program, ProgramReader};
@@ -58,7 +57,7 @@ pub struct Queries {
     answers: mpsc::Sender<(ClientId, WireResponse)>,
     program_reads: Arc<Semaphore>,
     long_reads: LongReads,
-    listings: BTreeMap<ClientId, ListedState>,
+    listings: Listings,
 }
 
 /// A query with the copy of the state that answers it.
@@ -97,14 +96,14 @@ impl Queries {
             answers,
             program_reads,
             long_reads: LongReads::new(),
-            listings: BTreeMap::new(),
+            listings: Listings::default(),
         }
     }
 
     /// Ends the work for a client that has gone.
     pub fn forget(&mut self, client: ClientId) {
         self.long_reads.forget(client);
-        self.listings.remove(&client);
+        self.listings.note_closed(client);
     }
 }
 
@@ -169,7 +168,8 @@ impl EventLoop {
         let prefixes = self.native_clients.prefixes(client);
         let user = self.native_clients.principal(client).and_then(Principal::user).map(str::to_owned);
         let (share, budget) = (self.services.queries.long_reads.share_of(client), Arc::clone(self.memory.budget()));
-        let listing = (query.listed_max > 0).then(|| self.services.queries.listings.entry(client).or_default().clone());
+        let listing = (query.listed_max > 0)
+            .then(|| self.services.queries.listings.of(client, named_revision(&query.query), &budget));
         tokio::spawn(async move {
             let answer = match state_handle.state(query.consistency, query.at_least).await {
                 Ok(View { content: state, at, .. }) => {
@@ -202,9 +202,9 @@ impl Search {
         share: &Share,
         budget: &Arc<Budget>,
     ) -> Result<Vec<u8>, Refused> {
-        let revision = match &self.query {
-            StoreQuery::Range { query, .. } if query.revision > 0 => query.revision,
-            _ => self.state.map().applied(),
+        let revision = match named_revision(&self.query) {
+            0 => self.state.map().applied(),
+            revision => revision,
         };
         let kept = listing.of(revision);
         let is_kept = kept.is_some();
@@ -262,8 +262,14 @@ impl Search {
         let found = page.source.page(query, *skip, page.bytes_max);
         let goes_on = found.as_ref().is_ok_and(|found| found.more && (found.entries.len() as u64) < page.listed_max);
         let listed = goes_on.then(|| Arc::clone(&page.source));
-        Searched { result: encode_found(found.map(QueryResponse::Range)), listed }
+        let leases = found.as_ref().map(|found| page.source.state.leases_of(&found.entries)).unwrap_or_default();
+        Searched { result: encode_page(found.map(QueryResponse::Range), leases), listed }
     }
+}
+
+/// Zero for the newest state.
+fn named_revision(query: &StoreQuery) -> u64 {
+    if let StoreQuery::Range { query, .. } = query { query.revision } else { 0 }
 }
 
 /// Sends the read to the program once the program has got all calls that the read must see.

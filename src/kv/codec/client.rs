@@ -23,7 +23,7 @@ use prost::Message as _;
 
 use facts::{facts_from_message, facts_to_message};
 use messages::{AnswerMessage, RequestMessage, ResponseMessage};
-pub use query::{Question, decode_found, decode_query, encode_found, encode_query};
+pub use query::{Question, decode_found, decode_page, decode_query, encode_found, encode_page, encode_query};
 
 use raftctl_raft::Index;
 

@@ -2,7 +2,10 @@
 //!
 //! A query is not a log entry. Any thread with a copy of the state can answer it, in parts of limited size.
 
+use std::collections::BTreeSet;
+
 use super::calls::ProgramAnswer;
+use super::kv::Entry;
 use super::machine::StateMachine;
 use super::needs::Need;
 use super::prefixes::{Prefixes, Verdict};
@@ -124,6 +127,13 @@ impl StateMachine {
         }
     }
 
+    /// The leases of these entries with their TTLs, as far as they still exist.
+    pub fn leases_of(&self, entries: &[Entry]) -> Vec<LeaseInfo> {
+        let ids: BTreeSet<LeaseId> = entries.iter().map(Entry::lease).filter(|id| !id.is_none()).collect();
+        let info = |id| Some(LeaseInfo { id, ttl_ms: self.map().leases().lease(id)?.ttl_ms, ..LeaseInfo::default() });
+        ids.into_iter().filter_map(info).collect()
+    }
+
     /// A lease without keys may belong to any client, and its id is enough to revoke it. So a limited identity sees
     /// such a lease only if it has `asked` for that id.
     fn shows_lease(&self, prefixes: Option<&Prefixes>, user: Option<&str>, id: LeaseId, asked: LeaseId) -> bool {
@@ -179,7 +189,7 @@ mod tests {
     fn part(machine: &StateMachine, query: &RangeQuery, skip: u64) -> (Vec<String>, bool, u64) {
         let found = machine.find(&StoreQuery::Range { query: query.clone(), skip }, None).expect("it is there");
         let QueryResponse::Range(RangeResponse { entries, more, count }) = found else { panic!("{found:?}") };
-        let key = |entry: &super::super::Entry| String::from_utf8_lossy(entry.key()).into_owned();
+        let key = |entry: &Entry| String::from_utf8_lossy(entry.key()).into_owned();
         (entries.iter().map(key).collect(), more, count)
     }
 

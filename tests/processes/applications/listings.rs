@@ -46,6 +46,9 @@ fn a_scan_shows_one_state_though_the_history_passes() {
     for options in [&[][..], &["--reverse"]] {
         assert_unchanged_by(&home, options, || change(&home, 200));
     }
+    // The lease ends with its key.
+    home.ok(&["put", "k/2499-ttl", "1", "--ttl", "1h"]);
+    assert_unchanged_by(&home, &[], || drop(home.ok(&["delete", "k/2499-ttl"])));
     // A sorted page is cut only by its size.
     let large = r"for n in 1 2 3 4 5 6 7 8 9; do printf 'put k/large%d %0999999d\n' $n $n; done";
     assert_eq!(home.follow(&format!("{large} | raftctl submit --timeout 180s -")).exit, 0);

@@ -119,7 +119,7 @@ pub async fn print_pages(context: &Context, arguments: &Args, client: &mut Clien
         Listing::new(query, arguments.reading.consistency, Index(arguments.reading.at_least.unwrap_or(0)));
     let mut ttls = Ttls::new(context, arguments);
     let timeout = context.timeout_or(remote::REQUEST_TIMEOUT);
-    while let Some(Page { range, at, node }) =
+    while let Some(Page { range, leases, at, node }) =
         listing.next(client, timeout).await.map_err(|error| not_listed("the scan", error))?
     {
         if arguments.count {
@@ -128,9 +128,10 @@ pub async fn print_pages(context: &Context, arguments: &Args, client: &mut Clien
         if export.key_count == 0 {
             export.progress.set_total(range.count.min(arguments.limit.unwrap_or(u64::MAX)));
         }
+        ttls.learn(&leases);
         let mut ttls_ms = Vec::with_capacity(range.entries.len());
         for entry in range.entries.iter().filter(|_| export.is_for_import()) {
-            ttls_ms.push(ttls.of(client, entry.key(), entry.lease(), at).await?);
+            ttls_ms.push(ttls.of(client, entry.lease(), at).await?);
         }
         let print = |(number, entry)| export.print(entry, ttls_ms.get(number).copied().flatten());
         let mut printed =

@@ -59,6 +59,11 @@ convert! { StoreQuery = QueryKind {
 
 /// Encodes the result of a query for `WireAnswer::Found`.
 pub fn encode_found(result: QueryResult) -> Vec<u8> {
+    encode_page(result, Vec::new())
+}
+
+/// As `encode_found`, with the leases of the keys in the result.
+pub fn encode_page(result: QueryResult, leases_of_keys: Vec<LeaseInfo>) -> Vec<u8> {
     let what = match result {
         Ok(QueryResponse::Range(range)) => {
             let txn = TxnResponse::new(true, vec![StepResponse::Range(range)]);
@@ -75,14 +80,20 @@ pub fn encode_found(result: QueryResult) -> Vec<u8> {
         }
         Err(error) => FoundKind::Store(result_to_bytes(Err(error)).into()),
     };
-    ResultMessage { what: Some(what) }.encode_to_vec()
+    ResultMessage { what: Some(what), leases_of_keys: leases_of_keys.to_message() }.encode_to_vec()
 }
 
 /// # Errors
 /// The bytes are something else, or of a later version.
 pub fn decode_found(result: Vec<u8>) -> Result<QueryResult, EntryError> {
+    decode_page(result).map(|(result, _)| result)
+}
+
+/// # Errors
+/// As `decode_found`.
+pub fn decode_page(result: Vec<u8>) -> Result<(QueryResult, Vec<LeaseInfo>), EntryError> {
     let message = ResultMessage::decode(Bytes::from(result)).map_err(malformed)?;
-    Ok(match message.what.ok_or(EntryError::UnknownCommand)? {
+    let result = match message.what.ok_or(EntryError::UnknownCommand)? {
         FoundKind::Store(bytes) => match result_from_bytes(bytes)? {
             Ok(StoreResponse::Txn(TxnResponse { mut steps, .. })) => match steps.pop() {
                 Some(StepResponse::Range(range)) => Ok(QueryResponse::Range(range)),
@@ -99,7 +110,8 @@ pub fn decode_found(result: Vec<u8>) -> Result<QueryResult, EntryError> {
         FoundKind::Leases(LeaseListMessage { leases, more }) => {
             Ok(QueryResponse::Leases { leases: Convert::from_message(leases)?, more })
         }
-    })
+    };
+    Ok((result, Convert::from_message(message.leases_of_keys)?))
 }
 
 fn malformed(error: prost::DecodeError) -> EntryError {
@@ -138,6 +150,7 @@ message! { LeasesMessage {
 
 message! { ResultMessage {
     what: (oneof(FoundKind), tags(1, 2, 40)) Option<FoundKind>,
+    leases_of_keys: message repeated<LeaseMessage> = 41,
 } }
 
 one_of! { FoundKind {

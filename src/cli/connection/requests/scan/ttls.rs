@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use raftctl_client::Client;
 use raftctl_diagnostic::Failure;
-use raftctl_kv::state_machine::{KeyRange, LeaseId, QueryResponse, RangeQuery, StoreQuery};
+use raftctl_kv::state_machine::{LeaseId, LeaseInfo, QueryResponse, StoreQuery};
 use raftctl_raft::Index;
 
 use super::Args;
@@ -24,50 +24,23 @@ impl<'a> Ttls<'a> {
         Ttls { context, arguments, known: BTreeMap::new() }
     }
 
-    /// The TTL of a key that had this lease when a node at revision `at` listed it. None if the key is permanent, or if
-    /// the cluster does not tell.
-    pub async fn of(
-        &mut self,
-        client: &mut Client,
-        key: &[u8],
-        lease: LeaseId,
-        at: Index,
-    ) -> Result<Option<u64>, Failure> {
-        if lease.is_none() {
-            return Ok(None);
-        }
-        let granted = self.granted(client, lease, at).await?;
-        if granted.is_some() || self.arguments.at.is_some() || key.is_empty() {
-            return Ok(granted);
-        }
-        // Either the lease has just ended, or it has keys that this identity may not read.
-        let mut query = RangeQuery::new(KeyRange::one(key));
-        query.keys_only = true;
-        let QueryResponse::Range(now) = self.ask(client, StoreQuery::Range { query, skip: 0 }, at).await? else {
-            return Err(remote::unexpected_answer("the scan"));
-        };
-        match now.entries.first().map(|entry| entry.lease()) {
-            None => Ok(Some(0)),
-            Some(later) if later.is_none() || later == lease => Ok(None),
-            Some(later) => self.granted(client, later, at).await,
-        }
+    pub fn learn(&mut self, leases: &[LeaseInfo]) {
+        self.known.extend(leases.iter().map(|lease| (lease.id, lease.ttl_ms)));
     }
 
-    async fn granted(&mut self, client: &mut Client, lease: LeaseId, at: Index) -> Result<Option<u64>, Failure> {
-        if !self.known.contains_key(&lease) {
+    /// The TTL of a key that had this lease at revision `at`. None if the key is permanent, or if its page did not name
+    /// the lease and the cluster no longer has it.
+    pub async fn of(&mut self, client: &mut Client, lease: LeaseId, at: Index) -> Result<Option<u64>, Failure> {
+        if !lease.is_none() && !self.known.contains_key(&lease) {
             let query = StoreQuery::Leases { from: lease, limit: u64::MAX, wants_keys: false };
-            let QueryResponse::Leases { leases, .. } = self.ask(client, query, at).await? else {
-                return Err(remote::unexpected_answer("the scan"));
-            };
-            self.known.extend(leases.iter().map(|lease| (lease.id, lease.ttl_ms)));
+            let timeout = self.context.timeout_or(remote::REQUEST_TIMEOUT);
+            let found = client.query(query, self.arguments.reading.consistency, at, timeout).await;
+            let found = found.map_err(|error| remote::failure("the scan", &error))?;
+            match found.result.map_err(|error| store::refused("the scan", error))? {
+                QueryResponse::Leases { leases, .. } => self.learn(&leases),
+                _ => return Err(remote::unexpected_answer("the scan")),
+            }
         }
         Ok(self.known.get(&lease).copied())
-    }
-
-    async fn ask(&self, client: &mut Client, query: StoreQuery, at: Index) -> Result<QueryResponse, Failure> {
-        let timeout = self.context.timeout_or(remote::REQUEST_TIMEOUT);
-        let found = client.query(query, self.arguments.reading.consistency, at, timeout).await;
-        let found = found.map_err(|error| remote::failure("the scan", &error))?;
-        found.result.map_err(|error| store::refused("the scan", error))
     }
 }
