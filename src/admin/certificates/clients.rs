@@ -25,6 +25,8 @@ pub struct ClientList {
     pub gaps: Vec<String>,
     /// Whether a list was full or did not arrive. The other gaps are normal for an older cluster or a limited identity.
     pub has_failed: bool,
+    /// Whether a member has refused its list to this identity.
+    pub is_forbidden: bool,
     /// The hosts of predecessors that none of these members has as its own.
     pub inherited_hosts: Vec<String>,
 }
@@ -79,6 +81,7 @@ impl Admin<'_> {
         let silent: Vec<NodeId> = silent.map(|(id, _)| *id).collect();
         let lacks_answers = !silent.is_empty() && !may_miss(&silent);
         let has_failed = lacks_answers || reports.iter().flatten().any(|report| report.is_full);
+        let is_forbidden = reports.iter().any(|report| matches!(report, Err(ClientError::Forbidden { .. })));
         let inherited = || reports.iter().flatten().map(|report| &report.inherited_hosts);
         let mut inherited_hosts = inherited().next().cloned().unwrap_or_default();
         inherited_hosts.retain(|host| inherited().all(|hosts| hosts.contains(host)));
@@ -105,6 +108,7 @@ impl Admin<'_> {
             expiries: expiries::merged(expiries),
             gaps,
             has_failed,
+            is_forbidden,
             inherited_hosts,
         }
     }

@@ -106,6 +106,7 @@ impl Admin<'_> {
             ended: locked_out.max_by_key(|earlier| earlier.issued_s).map(Rights::of_known),
             has_existed: config.trust.revoked.iter().any(|revoked| revoked.name == name),
             gaps: known.gaps,
+            is_forbidden: known.is_forbidden,
         }
     }
 

@@ -35,6 +35,7 @@ pub struct Earlier {
     pub has_existed: bool,
     /// As in `ClientList`.
     pub gaps: Vec<String>,
+    pub is_forbidden: bool,
 }
 
 impl AskedRights {

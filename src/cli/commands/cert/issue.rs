@@ -233,7 +233,8 @@ fn issue(context: &Context, arguments: &Args, name: &str, place: &Path) -> Resul
         let grant = asked.grant(name, &Declarations::of(&config))?;
         refuse_limited_admin(grant.rights.role, arguments)?;
         let mut earlier = admin::of(context, client).earlier_rights(&config, name).await;
-        if !grant.is_declared {
+        // The cluster signs nothing for an identity that may not even list clients, so a question would hide its refusal.
+        if !grant.is_declared && (!earlier.is_forbidden || arguments.ca.is_some()) {
             earlier.has_existed |= was_issued_here(context, client.serving_cluster(), name);
             confirm_more_rights(context, arguments, name, place, &grant.rights, &mut earlier)?;
         }
