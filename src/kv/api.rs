@@ -53,7 +53,7 @@ pub const SCAN_ITEMS_MAX: usize = 10_000;
 pub const SCAN_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// Time for which a node keeps the state of a listing whose client asks for no page.
-pub const LISTING_IDLE_TIME_MAX: core::time::Duration = core::time::Duration::from_secs(30);
+pub const LISTING_IDLE_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// Number of changes after which an answer to a watch ends, once the revision that it has begun is complete.
 pub const WATCH_CHANGES_MAX: usize = 1_000;

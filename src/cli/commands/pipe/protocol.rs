@@ -55,7 +55,7 @@ const TEXTS: [&str; 4] = ["if", "then", "else", "request"];
 const ALTERNATIVES: [(&str, &[&str]); 4] = [
     ("put", &["ttl_ms"]),
     ("delete", &["prefix", "from", "to"]),
-    ("scan", &["from", "to", "after"]),
+    ("scan", &["from", "to"]),
     ("call", &["consistency", "at_least"]),
 ];
 
@@ -598,6 +598,10 @@ mod tests {
             // The empty key counts.
             (r#"{"op":"scan","count_only":true}"#, DataRequest::range(counted, 0)),
             (r#"{"op":"get","key":"a","at":7}"#, DataRequest::get_at(b"a".to_vec(), 7)),
+            (
+                r#"{"op":"scan","from":"a","to":"c","after":"b"}"#,
+                DataRequest::range(range(KeyRange::new("b\0", "c")), 0),
+            ),
             (r#"{"op":"scan","after":"a"}"#, DataRequest::page(Vec::new(), Some(b"a".to_vec()), 0, false)),
         ] {
             assert_eq!(request(text), expected.into(), "{text}");
@@ -605,8 +609,8 @@ mod tests {
         assert!(wrong(r#"{"op":"delete","prefix":""}"#).contains("every key"));
         assert_eq!(wrong(r#"{"op":"delete"}"#), "delete needs `key`, `prefix` or `from`");
         assert_eq!(
-            wrong(r#"{"op":"scan","sort":"key","after":"a"}"#),
-            "`after` does not go with the other fields of this scan"
+            wrong(r#"{"op":"scan","sort":"value","after":"a"}"#),
+            "`after` needs the order of the keys; use `skip` with this `sort`"
         );
         assert!(wrong(r#"{"op":"scan","sort":"size"}"#).starts_with("`sort` must be one of"));
         assert!(wrong(r#"{"op":"put","key":"a","value":"b","lease":"x"}"#).starts_with("`lease` must be"));
