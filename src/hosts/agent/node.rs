@@ -24,6 +24,8 @@ use crate::protocol::{NewNode, Origin};
 /// Creates the node's directory with the binary that the cluster runs, which may be older than this agent.
 pub(super) fn prepare(store: &mut Store, wire: &Wire, users: &mut Users, new: NewNode) -> Result<HostRecord, Failure> {
     let NewNode { mut record, config, origin, takeover } = new;
+    // The session may be a new one, which has not looked at the cluster.
+    users.note_node(&record.cluster, records::read(&record.cluster).ok().flatten().as_ref());
     users.note_stores(record.files.witnesses().chain(record.files.backup_directories().map(String::as_str)));
     let (user, directory) = (users.create()?, record.data_dir.clone());
     let (backup, mut input) = (backup_file(), String::new());
