@@ -94,7 +94,7 @@ const BY_SWARM: &[(Rule, u64)] = &[
     (Rule::WatchResumable, 40),
     (Rule::WatchBookmarkable, 40),
     (Rule::SkipAgreed, 226),
-    (Rule::DifferentCopyExcluded, 20),
+    (Rule::DifferentCopyExcluded, 87),
     (Rule::CallVersionOfAll, 20),
 ];
 
