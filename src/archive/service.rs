@@ -59,6 +59,9 @@ const VERIFICATION_TIME: Duration = Duration::from_hours(1);
 /// Pauses after which a starting node asks its store again. Its first election waits meanwhile.
 const START_PAUSES: [Duration; 2] = [Duration::from_millis(200), Duration::from_millis(800)];
 
+/// Time for which the first snapshot in a store waits for the notes in the former stores.
+const FORMER_STORE_WAIT: Duration = Duration::from_secs(3);
+
 const MERGE_COUNT: usize = 32;
 
 /// Starts the archiver. It ends after the node.
@@ -143,7 +146,6 @@ struct Service<'a> {
     probe: Option<Probe>,
     follower: Follower,
     started: Instant,
-    has_seen: bool,
     former: FormerStores<'a>,
     successor: SuccessorWatch,
 }
@@ -157,7 +159,6 @@ struct Probe {
 }
 
 fn run(setup: &ArchiverSetup, runtime: &Runtime) {
-    let seen = layout::seen_store(&setup.dir, setup.file.cluster_id);
     let mut service = Service {
         setup,
         runtime,
@@ -166,7 +167,6 @@ fn run(setup: &ArchiverSetup, runtime: &Runtime) {
         probe: None,
         follower: Follower::default(),
         started: Instant::now(),
-        has_seen: seen == setup.config.to,
         former: FormerStores::open(setup),
         successor: SuccessorWatch::new(),
     };
@@ -177,9 +177,7 @@ fn run(setup: &ArchiverSetup, runtime: &Runtime) {
         // A new access reads the certificates of the store again.
         service.access.take_if(|_| error.is_some() && service.session.is_none());
         service.report(began, error);
-        if service.has_seen {
-            service.former.step();
-        }
+        service.former.step(Duration::ZERO);
         match setup.stopped.recv_timeout(INTERVAL.saturating_sub(began.elapsed())) {
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return,
@@ -227,12 +225,6 @@ impl<'a> Service<'a> {
             report.is_damage_of_node = head.is_damage_of_node;
             report.undeleted = archiver.undeleted.as_ref().or(expiry.failure.as_ref()).map(ToString::to_string);
             report.current_at = if archiver.is_current() { began } else { before.current_at };
-        }
-        if !self.has_seen && (report.facts.from_ms.is_some() || self.probe.as_ref().is_some_and(|probe| probe.has_head))
-        {
-            let present = setup.config.to.as_deref().unwrap_or_default();
-            self.has_seen = self.former.leave_seen_store()
-                && layout::note_seen_store(&setup.dir, setup.file.cluster_id, present).is_ok();
         }
         match (&before.error, &report.error) {
             (None, Some((cause, _))) => {
@@ -292,8 +284,9 @@ impl<'a> Service<'a> {
         let config_index = status.content.config_index;
         let handed =
             if uploaded.is_ok() { node.hand_over(folder, config_index, archiver.head(), former, None) } else { Ok(()) };
-        if handed.is_err() && archiver.head().spans.is_empty() {
-            return handed;
+        if archiver.head().spans.is_empty() {
+            handed.clone()?;
+            former.step(FORMER_STORE_WAIT);
         }
         while uploaded == Ok(true) && began.elapsed() < UPLOAD_TIME_MAX {
             uploaded = archiver.upload(folder, node, state);
@@ -332,6 +325,9 @@ impl<'a> Service<'a> {
         let now_ms = millis(at - self.started);
         let head = self.folder(&access).and_then(|folder| Head::read(&folder));
         let has_head = head.is_ok();
+        if has_head {
+            self.former.note_present_store();
+        }
         let result = match head {
             Ok(head) => self.follower.judge(Some(head.last), status.applied.0, now_ms),
             Err(ArchiveError::Missing(_)) => self.follower.judge(None, status.applied.0, now_ms),

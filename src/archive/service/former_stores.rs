@@ -26,6 +26,8 @@ pub(super) struct FormerStores<'a> {
     setup: &'a ArchiverSetup,
     /// The oldest comes first.
     list: Vec<FormerStore>,
+    /// Whether this node has seen its archive in the present store. No note leads there before that.
+    has_seen: bool,
     /// The attempt under way, with its result for each store. A store may never answer.
     task: Option<Task<Outcomes>>,
     pause: Duration,
@@ -40,21 +42,26 @@ impl<'a> FormerStores<'a> {
         });
         let mut list = Vec::new();
         add_former_stores(&mut list, noted.unwrap_or_default(), setup.config.to.as_deref().unwrap_or_default());
-        FormerStores { setup, list, task: None, pause: Duration::ZERO, due: Instant::now() }
+        let has_seen = layout::seen_store(&setup.dir, setup.file.cluster_id) == setup.config.to;
+        FormerStores { setup, list, has_seen, task: None, pause: Duration::ZERO, due: Instant::now() }
     }
 
     pub(super) fn list(&self) -> &[FormerStore] {
         &self.list
     }
 
-    /// Adds the store in which this node has last seen its archive. Returns false if that could not be saved.
-    pub(super) fn leave_seen_store(&mut self) -> bool {
-        let file = &self.setup.file;
-        let Some(seen) = layout::seen_store(&self.setup.dir, file.cluster_id) else { return true };
+    /// Records that the present store has the archive. The store in which this node has last seen it becomes a former one.
+    pub(super) fn note_present_store(&mut self) {
+        if self.has_seen {
+            return;
+        }
+        let ArchiverSetup { dir, file, config, .. } = self.setup;
+        let left = layout::seen_store(dir, file.cluster_id)
+            .map(|seen| FormerStore::new(&seen, &file.cluster, file.cluster_id));
         // The backup may have been there before, and has then taken back its note.
-        let left = FormerStore::new(&seen, &file.cluster, file.cluster_id);
-        self.list.retain(|known| !is_same_folder(known, &left));
-        self.add(vec![left])
+        self.list.retain(|known| left.as_ref().is_none_or(|left| !is_same_folder(known, left)));
+        self.has_seen = self.add(left.into_iter().collect())
+            && layout::note_seen_store(dir, file.cluster_id, config.to.as_deref().unwrap_or_default()).is_ok();
     }
 
     /// Adds those that are not in the list yet. Returns false if it could not be saved.
@@ -73,11 +80,12 @@ impl<'a> FormerStores<'a> {
         self.setup.log.line(Level::Warn, text);
     }
 
-    /// Never waits. The present store must have the archive.
-    pub(super) fn step(&mut self) {
+    /// Writes the notes that are owed. Only the first attempt is awaited, and only for `wait`.
+    pub(super) fn step(&mut self, wait: Duration) {
         let now = Instant::now();
+        let deadline = if self.task.is_none() && self.pause.is_zero() { now + wait } else { now };
         let owed: Vec<FormerStore> = self.list.iter().filter(|store| !store.is_noted).cloned().collect();
-        if self.task.is_none() && now >= self.due && !owed.is_empty() {
+        if self.has_seen && self.task.is_none() && now >= self.due && !owed.is_empty() {
             let (config, identity) = (self.setup.config.clone(), layout::identity_dir(&self.setup.dir));
             let note = move |store: &FormerStore| {
                 let folder =
@@ -87,7 +95,7 @@ impl<'a> FormerStores<'a> {
             // Without a free thread, the next round tries again.
             self.task = Task::start(move || Ok(owed.iter().map(|store| (store.clone(), note(store))).collect())).ok();
         }
-        let results = match self.task.as_ref().map(|task| task.wait(now)) {
+        let results = match self.task.as_ref().map(|task| task.wait(deadline)) {
             None | Some(Err(ArchiveError::Pending)) => return,
             Some(results) => results.unwrap_or_default(),
         };

@@ -88,7 +88,8 @@ impl<'a> LocalNode<'a> {
         }
     }
 
-    /// Writes the object `access`, unless it is current. `stopped` is the configuration of a node that no longer answers.
+    /// Writes the object `access`, unless it is current. The folder must have its head. `stopped` is the configuration of a
+    /// node that no longer answers.
     pub(super) fn hand_over(
         &mut self,
         folder: &Folder,
@@ -97,6 +98,7 @@ impl<'a> LocalNode<'a> {
         former: &mut FormerStores<'_>,
         stopped: Option<Arc<Config>>,
     ) -> Result<()> {
+        former.note_present_store();
         let directory = layout::identity_dir(&self.setup.dir);
         let modified = fs::metadata(&directory).and_then(|facts| facts.modified()).ok();
         let sources = |former: &FormerStores<'_>| (config_index, modified, head.damage_ms, former.list().to_vec());

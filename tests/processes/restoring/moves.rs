@@ -23,12 +23,10 @@ fn the_former_store_leads_to_the_newer_archive() {
     let mut shell = shell_in(&home);
     shell.ok("describe 1 first; raftctl cluster up -d f.yaml --external-ca && raftctl put early 1");
     wait_for_archive(&mut shell, "first", "early");
-    wait_until("the node has seen its archive", || shell.run("ls $RAFTCTL_HOME/demo/nodes/n1/backup-seen").1 == 0);
     shell.ok("raftctl cluster down && cp first/*/access before");
     shell.ok("describe 1 second; raftctl cluster up -d f.yaml --yes && raftctl put later 1");
     wait_for_archive(&mut shell, "second", "later");
-    wait_until("the former archive names the new store", || shell.run("cmp before first/*/access").1 != 0);
-    shell.ok("raftctl cluster down && mv $RAFTCTL_HOME/demo lost; describe 1 first");
+    shell.ok("! cmp before first/*/access && raftctl cluster down && mv $RAFTCTL_HOME/demo lost; describe 1 first");
 
     let newer = shell.ok("echo $PWD/second");
     assert_prints(&mut shell, "raftctl cluster up -d f.yaml --restore first --yes", &format!("instead: {newer}"));
@@ -45,6 +43,21 @@ fn the_former_store_leads_to_the_newer_archive() {
     }
     shell.ok(&format!("{automatic} --external-ca && test ! -e $RAFTCTL_HOME/demo/nodes/n1/identity/ca-key.pem"));
     assert_eq!(shell.ok("raftctl get later"), "1");
+}
+
+/// The machine may be lost at any moment after that snapshot.
+#[test]
+fn the_records_of_a_move_precede_the_first_snapshot_in_each_store() {
+    let home = Home::new();
+    let mut shell = shell_in(&home);
+    shell.ok(r#"precedes() { test -e "$1" && test -e "$2" && test ! "$1" -nt "$2"; }"#);
+    shell.ok("describe 1 first; raftctl cluster up -d f.yaml && raftctl put early 1");
+    wait_for_archive(&mut shell, "first", "early");
+    shell.ok("precedes $RAFTCTL_HOME/demo/nodes/n1/backup-seen $(ls -tr first/*/*snap*)");
+    shell.ok("describe 1 second; raftctl cluster up -d f.yaml --yes");
+    wait_for_archive(&mut shell, "second", "early");
+    shell.ok("precedes first/*/moved $(ls -tr second/*/*snap*)");
+    assert_prints(&mut shell, "raftctl snapshot save old.snap --from f.yaml --at index:1", "/first/demo-");
 }
 
 #[test]
@@ -144,16 +157,10 @@ fn the_start_of_a_cluster_with_a_rival_warns() {
 fn a_former_store_that_was_away_during_the_move_learns_the_new_address() {
     let home = Home::new();
     let mut shell = shell_in(&home);
-    let wait_until_seen = |shell: &mut Reader, store: &str| {
-        let line = format!("grep {store} $RAFTCTL_HOME/demo/nodes/n1/backup-seen");
-        wait_until("the node has seen its archive", || shell.run(&line).1 == 0);
-    };
-    shell.ok("describe 1 first; raftctl cluster up -d f.yaml");
-    wait_until_seen(&mut shell, "first");
+    shell.ok("describe 1 first; raftctl cluster up -d f.yaml && raftctl put early 1");
+    wait_for_archive(&mut shell, "first", "early");
     shell.ok("raftctl cluster down && cp first/*/access before && mv first unmounted && mkdir first");
-    shell.ok("describe 1 second; raftctl cluster up -d f.yaml --yes");
-    wait_until_seen(&mut shell, "second");
-    shell.ok("raftctl put later 1");
+    shell.ok("describe 1 second; raftctl cluster up -d f.yaml --yes && raftctl put later 1");
     wait_for_archive(&mut shell, "second", "later");
     shell.ok("raftctl cluster down && raftctl cluster up -d f.yaml");
     wait_until("the lost store fails no check", || shell.run("raftctl status --check").1 == 0);
