@@ -71,9 +71,13 @@ impl Folder {
             handover.store = noted;
         }
         self.write_handover(handover)?;
-        let mut outdated =
-            [(MOVED, has_returned), (DELETED, self.is_deleted()?)].into_iter().filter(|(_, is_so)| *is_so);
-        outdated.try_for_each(|(note, _)| self.store.delete(&self.path_of(note)))
+        if has_returned {
+            self.store.delete(&self.path_of(MOVED))?;
+        }
+        if self.is_deleted()? {
+            self.store.delete(&self.path_of(DELETED))?;
+        }
+        Ok(())
     }
 
     fn write_handover(&self, mut handover: Handover) -> Result<()> {

@@ -90,12 +90,17 @@ pub fn add_former_stores(list: &mut Vec<FormerStore>, stores: Vec<FormerStore>, 
     list.drain(..list.len().saturating_sub(FormerStore::COUNT_MAX));
 }
 
+/// The name of this option, with its `=`, if its value is a file.
+fn file_option(option: &str) -> Option<&'static str> {
+    ["credentials=", "ca="].into_iter().find(|name| option.starts_with(name))
+}
+
 /// A recorded address names files of another machine, and must not choose any of this one. So it gets those of the
 /// operator's `own` address, or else the operator's login.
 pub fn with_own_files(recorded: &str, own: &str) -> String {
     let is_same_kind = recorded.split(':').next() == own.split(':').next();
     let ((place, options), own_options) = (split_options(recorded), split_options(own).1.split(['?', '&']));
-    let replaced = |option| match ["credentials=", "ca="].into_iter().find(|name| str::starts_with(option, name)) {
+    let replaced = |option| match file_option(option) {
         Some(name) => own_options.clone().find(|own| is_same_kind && own.starts_with(name)),
         None => Some(option),
     };
@@ -109,8 +114,7 @@ pub fn is_same_but_for_files(one: &str, other: &str) -> bool {
         let (place, options) = split_options(address);
         // A copy of the credentials has only the chosen profile.
         let is_copied = |option: &&str| option.starts_with("profile=") && options.contains("credentials=");
-        let without_path =
-            |option| ["credentials=", "ca="].into_iter().find(|name| str::starts_with(option, name)).unwrap_or(option);
+        let without_path = |option| file_option(option).unwrap_or(option);
         (place, options.split(['?', '&']).filter(|option| !is_copied(option)).map(without_path).collect())
     }
     parts(one) == parts(other)
