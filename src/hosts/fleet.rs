@@ -50,7 +50,7 @@ pub struct Fleet {
     pub binaries: Binaries,
     /// See `Known::seeks_survivors`.
     pub seeks_survivors: bool,
-    /// Whether a cluster that the command creates has a continuous backup.
+    /// Whether the command applies or compares a cluster file with a continuous backup.
     pub has_archive: bool,
     /// The value of `advertise` for each node in the cluster file.
     pub advertised: BTreeMap<String, Option<String>>,
@@ -221,11 +221,16 @@ impl Fleet {
             let may_get_node = site.route.is_listed && (site.node().is_none() || machine.damaged_node().is_some());
             self.locking.is_some() && may_get_node && !state.separates_users
         };
+        // An older agent cannot tell whether the secrets on this machine differ from the copies of its node.
+        let hides_secrets = |Machine { state, .. }: &Machine| {
+            self.has_archive
+                && state.node.as_ref().is_some_and(|node| node.config.backup.to.is_some() && node.secrets.is_none())
+        };
         // A machine that was lost before an upgrade returns with its old agent.
         let needs_newer_agent = |machine: &Machine| {
             machine.session.has_agent_of_0_3 && matches!(machine.site.state, SiteState::Replaced(_))
                 || machine.session.has_installed_agent
-                    && (begins_archive || may_move(machine) || may_share_user(machine))
+                    && (begins_archive || may_move(machine) || may_share_user(machine) || hides_secrets(machine))
         };
         if result.is_ok() && self.agent == Agent::Installed && self.visited.iter().any(needs_newer_agent) {
             self.agent = Agent::New;

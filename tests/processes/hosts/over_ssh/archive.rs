@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 use super::WITH_LEARNER;
-use crate::common::{Bed, Pipe, is_given, wait_until};
+use crate::common::{Bed, Pipe, is_given, released_binary, wait_until};
 use crate::hosts::machines::{BINARY, Machines};
 
 pub const WEED: &str = "/opt/raftctl-beds/seaweedfs/bin/weed";
@@ -238,4 +238,21 @@ fn two_operators_share_a_file_through_a_broken_store_a_mistaken_restore_and_a_th
     let copies =
         |host| machines.on(host, "cd /var/lib/raftctl/prod; ls identity/backup-key-*; grep credentials= node.yaml");
     assert_eq!(copies(2), copies(1), "a new node gets the address of the members");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn another_operators_key_path_restarts_no_node_of_the_previous_release() {
+    let Some(old) = released_binary() else { return };
+    let file = |key: &str| format!("{}backup: {{to: /var/archive, key_file: {key}}}\n", super::ONE);
+    let Some(machines) = Machines::new(1, &file("ann.key")) else { return };
+    ["ann.key", "bob.key"].iter().for_each(|name| machines.write(name, &"ab".repeat(32)));
+    machines.write("bob.yaml", &file("bob.key"));
+    machines.on(1, "mkdir -m 1777 /var/archive");
+    let environment = "USER=ann RAFTCTL_HOME=$PWD/ann RAFTCTL_TIMEOUT=120s";
+    machines.bed.reader().ok(&format!("{environment} '{}' cluster up prod.yaml", old.display()));
+    let pid = || machines.on(1, "systemctl show --property MainPID raftctl-prod-n1");
+    let before = pid();
+    machines.ok("cluster up bob.yaml");
+    assert_eq!(pid(), before);
 }
