@@ -48,7 +48,8 @@ def audit_newest_log(life: Life) -> tuple[list[Any], dict[str, Item]]:
 
 def remove_damaged_snapshots(life: Life) -> None:
     """A node keeps a damaged snapshot that a newer one has replaced, until it is old. `log verify` must find it."""
-    for file, content in sorted(life.damaged_snapshots.items()):
+    for damaged, content in sorted(life.damaged_snapshots.items()):
+        file = damaged if damaged.exists() else damaged.parents[1] / "kept" / damaged.name
         if file.exists() and file.read_bytes() == content:
             output = life.terminal.look(f"raftctl log verify {file.parents[2]}")
             if output.ok:
