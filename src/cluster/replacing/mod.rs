@@ -284,7 +284,11 @@ impl<'a> Situation<'a> {
 
     /// What a cluster has replaced, according to its nodes and its folder.
     fn succession_of(&self, id: ClusterId) -> Succession {
-        let newest = self.handovers_of(id).max_by_key(|handover| handover.config_index);
+        // A drill that was kept never becomes one again. A leader that was cut off before may have a later index.
+        let is_no_drill = |succession: &Succession| succession.copy_of.is_none();
+        let newest = self
+            .handovers_of(id)
+            .max_by_key(|one| (one.succession.as_ref().is_some_and(is_no_drill), one.config_index));
         let recorded = newest.and_then(|handover| handover.succession.clone());
         recorded.or_else(|| lineage::succession_of(self.folders, id)).unwrap_or_else(|| {
             let mut succession = Succession::default();

@@ -96,6 +96,20 @@ fn the_recovery_of_a_drill_never_succeeds_production() {
 }
 
 #[test]
+fn a_leader_that_was_cut_off_does_not_make_a_kept_cluster_a_drill_again() {
+    let steps = vec![
+        Insist(Request { deletes: Some(0), ..Hosts.wants(RestoreFile(0)) }),
+        Purge(1),
+        Insist(Request { wants_copy: true, deletes: Some(1), ..Hosts.wants(RestoreFolder(1, 0)) }),
+        Isolate(2, Leader(Revocation)),
+        Keep(2),
+        Insist(Request { wants_copy: true, ..Hosts.wants(Recover(2, Some(Preference::Archive))) }),
+    ];
+    let world = Run { place: Pods, version: Version::Current, steps }.play();
+    assert!(world.broken.is_none(), "{}", world.story.unwrap().join("\n"));
+}
+
+#[test]
 fn a_restore_over_a_copy_without_a_folder_keeps_the_ca_of_that_copy() {
     let after_theft = Insist(Request { deletes: Some(0), link: Link::Cut, ..DRILL });
     let mut world = Run { place: Hosts, version: Version::Current, steps: vec![after_theft] }.play();
