@@ -17,6 +17,9 @@ const RECORDS_MAX: usize = 4_000;
 /// Longest simulated time of one request, so that the page stays responsive.
 const SPAN_MAX: Duration = Duration::from_secs(1);
 
+/// Longest simulated time of a replayed run, for the same reason.
+const RUN_MAX: Duration = Duration::from_hours(2);
+
 /// A request of the page.
 #[derive(Debug, Deserialize)]
 #[serde(tag = "ask", rename_all = "lowercase", deny_unknown_fields)]
@@ -24,6 +27,12 @@ enum Request {
     /// Starts a new cluster, and lets it elect a leader.
     Begin {
         cluster: Beginning,
+    },
+    /// What is needed to replay the cluster up to now; null if it goes on from a saved story.
+    Run,
+    /// Starts the cluster of a run. The answer says whether it has gone the same way.
+    Replay {
+        run: Run,
     },
     /// Goes on from a moment of a saved story.
     Continue {
@@ -47,9 +56,12 @@ enum Request {
     Again {
         us: u64,
     },
+    /// The entry at an index. If it does not have this term any more, it is read as it was at the time `us`.
     Entry {
         node: String,
         index: u64,
+        term: Option<u64>,
+        us: Option<u64>,
     },
     Status,
     /// The story of the cluster.
@@ -78,6 +90,18 @@ enum Request {
     },
     Lessons,
     Riddles,
+}
+
+/// A cluster from its beginning up to a moment, as the address of a page has it.
+#[derive(Debug, Serialize, Deserialize)]
+struct Run {
+    cluster: Beginning,
+    without: String,
+    /// Each order with its time in microseconds.
+    orders: Vec<(u64, Order)>,
+    us: u64,
+    /// Number of records. It differs if another version of the nodes behaves differently.
+    records: u64,
 }
 
 /// A part of a story, for lessons.
@@ -115,6 +139,8 @@ impl Site {
                 self.laboratory = Some(elected(Laboratory::new(cluster)));
                 Ok(String::new())
             }
+            Request::Run => Ok(to_json(&run_of(self.laboratory()?))),
+            Request::Replay { run } => self.replay(run),
             Request::Read { story } => Ok(read(&story)?.to_string()),
             Request::Continue { story, us, seed } => {
                 self.laboratory = Some(elected(Laboratory::continued(&read(&story)?, us, seed)?));
@@ -125,10 +151,10 @@ impl Site {
             Request::Order { order } => Ok(self.laboratory()?.order(order).to_string()),
             Request::Again { us } => {
                 let laboratory = self.laboratory()?;
-                *laboratory = laboratory.again(Time(us * 1_000), laboratory.rules());
+                *laboratory = laboratory.again(time(us), laboratory.rules());
                 Ok(String::new())
             }
-            Request::Entry { node, index } => Ok(to_json(&self.laboratory()?.entry(&node, index)?)),
+            Request::Entry { node, index, term, us } => entry(self.laboratory()?, &node, index, term, us),
             Request::Status => Ok(to_json(&self.laboratory()?.states())),
             Request::Story => Ok(self.laboratory()?.story().to_string()),
             Request::Play { script, without } => {
@@ -156,6 +182,15 @@ impl Site {
         self.laboratory.as_mut().ok_or_else(|| "No cluster is running yet.".to_owned())
     }
 
+    fn replay(&mut self, run: Run) -> Result<String, String> {
+        if Duration::from_micros(run.us) > RUN_MAX {
+            return Err("This run is too long to be replayed.".to_owned());
+        }
+        let orders: Vec<_> = run.orders.into_iter().map(|(us, order)| (time(us), order)).collect();
+        let replayed = Laboratory::replayed(run.cluster, rules_without(&run.without)?, &orders, time(run.us));
+        Ok(to_json(&(record_count(self.laboratory.insert(replayed)) == run.records)))
+    }
+
     /// The first line of the answer is the place of the next record, the second one the header of the story.
     fn follow(&mut self, rules: Rules) -> Result<String, String> {
         let laboratory = self.laboratory()?;
@@ -181,6 +216,35 @@ impl Site {
         let mut answer = to_json(&news);
         lines.iter().try_for_each(|line| write!(answer, "\n{line}")).expect("a string takes everything");
         Ok(answer)
+    }
+}
+
+fn time(us: u64) -> Time {
+    Time(us.saturating_mul(1_000))
+}
+
+fn record_count(laboratory: &mut Laboratory) -> u64 {
+    laboratory.lines_from(u64::MAX, 0).1
+}
+
+fn run_of(laboratory: &mut Laboratory) -> Option<Run> {
+    let (without, records) = (laboratory.header().without.join(","), record_count(laboratory));
+    let (beginning, orders) = laboratory.origin()?;
+    let orders = orders.iter().map(|(at, order)| (at.0 / 1_000, order.clone())).collect();
+    Some(Run { cluster: beginning.clone(), without, orders, us: laboratory.now().0 / 1_000, records })
+}
+
+fn entry(now: &Laboratory, node: &str, index: u64, term: Option<u64>, us: Option<u64>) -> Result<String, String> {
+    let read = |laboratory: &Laboratory| match (laboratory.entry(node, index)?, term) {
+        (entry, Some(term)) if entry.term != term => {
+            Err(format!("The log of {node} does not have entry {index} of term {term} on its disk."))
+        }
+        (entry, _) => Ok(to_json(&entry)),
+    };
+    match (read(now), us) {
+        // A record has only the whole microseconds of its time.
+        (Err(_), Some(us)) => read(&now.again(time(us.saturating_add(1)).min(now.now()), now.rules())),
+        (found, _) => found,
     }
 }
 

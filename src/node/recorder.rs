@@ -139,8 +139,9 @@ impl EventsFile {
         events.find_map(|event| has_faults(&event)).unwrap_or(false)
     }
 
-    /// Adds an event that happens now, unless it only repeats the ones before it.
-    pub fn note(&mut self, record: Record) {
+    /// Adds an event that has happened `age_us` ago, unless it only repeats the ones before it.
+    pub fn note(&mut self, record: Record, age_us: u64) {
+        let at_us = u64::try_from(Timestamp::now().as_microsecond()).unwrap_or(0).saturating_sub(age_us);
         let says = kind_of(&record);
         self.repeated = if says == self.last { self.repeated + 1 } else { 1 };
         self.last = says;
@@ -150,15 +151,14 @@ impl EventsFile {
         }
         let omitted = core::mem::take(&mut self.omitted);
         if omitted > 0 {
-            self.append(Record::new(0, What::Missed { count: omitted, because: REPEATED.to_owned() }));
+            self.append(&Record::new(at_us, What::Missed { count: omitted, because: REPEATED.to_owned() }));
         }
-        self.append(record);
+        self.append(&record.at(at_us));
     }
 
     /// Adds a line. If the disk refuses it, or has not answered for thousands of lines, it is lost, as with a log.
-    fn append(&mut self, record: Record) {
-        let now_us = u64::try_from(Timestamp::now().as_microsecond()).unwrap_or(0);
-        if let Some(line) = record.at(now_us).line() {
+    fn append(&mut self, record: &Record) {
+        if let Some(line) = record.line() {
             let file = Arc::clone(&self.file);
             file_thread::submit(move || {
                 file.lock().unwrap_or_else(PoisonError::into_inner).append(&format!("{line}\n"));
@@ -462,7 +462,8 @@ impl StoryRecorder {
         }
         self.number += 1;
         self.events.push_event(self.number, &record);
-        self.file.note(record);
+        let age_us = self.micros(self.clock.now()).saturating_sub(record.at_us);
+        self.file.note(record, age_us);
     }
 
     /// Adds a record to the buffer for details, if there is one, and it has not had too many records in this second.

@@ -197,7 +197,7 @@ fn run_serving(options: &NodeOptions, hooks: Hooks) -> Result<Finished, NodeErro
         Ok(_) => log.line(Level::Info, &text),
         Err(error) => log.problem(Level::Error, error.code().as_str(), &text),
     }
-    EventsFile::open(&options.dir).note(Record::of(0, &file.name, NodeEvent::Stop { because }));
+    EventsFile::open(&options.dir).note(Record::of(0, &file.name, NodeEvent::Stop { because }), 0);
     raftctl_observe::file_thread::flush();
     ended
 }

@@ -18,7 +18,6 @@ use crate::file::Story;
 use crate::names::{NAMES_LINE, Names};
 use crate::record::{Header, Message, Record, What};
 use crate::recorder::Recorder;
-use crate::state::State;
 use crate::{NODES_MAX, RECORDS_MAX, sentences};
 
 /// Maximum time between an event and its line in a log. A clock counts as wrong only if it differs by more.
@@ -259,9 +258,6 @@ impl Logged {
                 arrivals.push(Record::new(at_us + VOTE_TRAVEL_US, What::Got { node, m }));
             }
             story.take(record.clone().at(at_us));
-            if let Some(state) = State::changes_by(record) {
-                story.take(Record::new(at_us, What::State(state)));
-            }
         }
         arrivals.into_iter().for_each(|one| story.take(one));
         story.finish()
@@ -459,7 +455,7 @@ fn clock_offsets(clocks: &[Clock], records: &[Timed]) -> Vec<i64> {
 mod tests {
     use raftctl_raft::{Index, NodeId, Term};
 
-    use super::super::{Ballot, LeaderChange};
+    use super::super::{Ballot, LeaderChange, State};
     use super::*;
 
     /// The lines of a night in which n1 led, was killed, and came back, one in each second.

@@ -25,7 +25,8 @@ impl Merger {
     pub fn take(&mut self, records: impl IntoIterator<Item = Record>) {
         for record in records {
             self.last_number += 1;
-            self.waiting.insert((record.at_us.max(self.read_up_to_us), self.last_number), record);
+            let record = record.not_before(self.read_up_to_us);
+            self.waiting.insert((record.at_us, self.last_number), record);
         }
         // There are too many only if nothing takes records, or if the clocks of nodes are far apart.
         while self.waiting.len() > RECORDS_MAX {
@@ -37,14 +38,13 @@ impl Merger {
     pub fn up_to(&mut self, at_us: u64) -> Vec<Record> {
         let later = self.waiting.split_off(&(at_us.saturating_add(1), 0));
         self.read_up_to_us = self.read_up_to_us.max(at_us);
-        let records = core::mem::replace(&mut self.waiting, later);
-        records.into_iter().map(|((at_us, _), record)| record.at(at_us)).collect()
+        core::mem::replace(&mut self.waiting, later).into_values().collect()
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::What;
+    use super::super::{NodeEvent, What};
     use super::*;
 
     fn records(times: &[(u64, &str)]) -> Vec<Record> {
@@ -61,5 +61,14 @@ mod tests {
         assert_eq!(merger.up_to(11), records(&[(5, "late"), (9, "d"), (10, "e")]), "time does not run back");
         assert_eq!(merger.up_to(11), Vec::new());
         assert_eq!(merger.up_to(20), records(&[(12, "z")]));
+    }
+
+    #[test]
+    fn a_late_event_keeps_its_true_time() {
+        let mut merger = Merger::default();
+        merger.up_to(50);
+        merger.take([Record::of(20, "n1", NodeEvent::FullSpeed)]);
+        let times: Vec<_> = merger.up_to(60).iter().map(|record| (record.at_us, record.late_us)).collect();
+        assert_eq!(times, [(50, Some(30))]);
     }
 }

@@ -70,6 +70,9 @@ pub struct Record {
     /// The fields of an event or a fault. Programs read these, not the sentence in `what`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub event: Option<Box<NodeEvent>>,
+    /// By how much an event is older than `at_us`, if it was reported after later ones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub late_us: Option<u64>,
 }
 
 /// A record in a file, which another version may have written.
@@ -79,28 +82,29 @@ struct StoredRecord {
     #[serde(flatten)]
     what: What,
     event: Option<serde_json::Value>,
+    late_us: Option<u64>,
 }
 
 impl From<StoredRecord> for Record {
-    fn from(StoredRecord { t, what, event }: StoredRecord) -> Record {
+    fn from(StoredRecord { t, what, event, late_us }: StoredRecord) -> Record {
         // Version 0.1 writes no fields, and a newer version may write others. Then the event is read from the sentence.
         let known = event.and_then(|event| serde_json::from_value(event).ok());
         let event = known.or_else(|| match &what {
             What::Event { says, .. } | What::Fault { says, .. } => sentences::read(says),
             _ => None,
         });
-        Record { at_us: t, what, event: event.map(Box::new) }
+        Record { at_us: t, what, event: event.map(Box::new), late_us }
     }
 }
 
 impl Record {
     pub fn new(at_us: u64, what: What) -> Record {
-        Record { at_us, what, event: None }
+        Record { at_us, what, event: None, late_us: None }
     }
 
     /// The record of an event of a node.
     pub fn of(at_us: u64, node: &str, event: NodeEvent) -> Record {
-        Record { at_us, what: event.record_content(node), event: Some(Box::new(event)) }
+        Record { at_us, what: event.record_content(node), event: Some(Box::new(event)), late_us: None }
     }
 
     /// The record of an event of the consensus core. `name` returns the name of a node.
@@ -112,6 +116,20 @@ impl Record {
     #[must_use]
     pub fn at(self, at_us: u64) -> Record {
         Record { at_us, ..self }
+    }
+
+    /// The time at which it has happened, even if it was reported late.
+    pub fn happened_us(&self) -> u64 {
+        self.at_us.saturating_sub(self.late_us.unwrap_or(0))
+    }
+
+    /// The record at `at_us`, if its own time is earlier. An event keeps its true time through `late_us`.
+    #[must_use]
+    pub(crate) fn not_before(mut self, at_us: u64) -> Record {
+        if self.at_us < at_us && self.event.is_some() {
+            self.late_us = Some(self.late_us.unwrap_or(0).saturating_add(at_us - self.at_us));
+        }
+        Record { at_us: self.at_us.max(at_us), ..self }
     }
 
     /// The event of the consensus core in this record; none if the record has another content.
@@ -134,7 +152,7 @@ impl Record {
             _ if text.len() <= LINE_BYTES_MAX => Some(text.into()),
             // The fields repeat the names in the sentence. Without the fields, a line with long names may be short
             // enough.
-            Some(_) => Record::new(self.at_us, self.what.clone()).line(),
+            Some(_) => Record { event: None, ..self.clone() }.line(),
             None => None,
         }
     }

@@ -1,7 +1,8 @@
 //! Writes a story. If the story exceeds its limits, its oldest records are dropped.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use crate::event::NodeEvent;
 use crate::file::{Line, Story};
 use crate::record::{Header, Message, Record, What};
 use crate::state::State;
@@ -28,6 +29,8 @@ pub struct Recorder {
     now_us: u64,
     /// The state of every node.
     states: BTreeMap<String, State>,
+    /// The nodes whose present process has reported its complete state.
+    reporting: BTreeSet<String>,
     /// Number of messages under way, by their marks.
     under_way: BTreeMap<String, u32>,
     /// Number of records since the complete states were written last, and the time when that was.
@@ -46,6 +49,7 @@ impl Recorder {
             dropped: 0,
             now_us: 0,
             states: BTreeMap::new(),
+            reporting: BTreeSet::new(),
             under_way: BTreeMap::new(),
             since_complete: 0,
             complete_at_us: 0,
@@ -104,15 +108,54 @@ impl Recorder {
         is_known || !is_full
     }
 
-    /// Adds a record of another story. The caller passes the records in the order of their times.
+    /// Adds a record of real nodes, and the change of state that follows from it. The caller passes the records in the
+    /// order of their times.
     pub fn take(&mut self, record: Record) {
         if !self.has_room_for(&record) {
             return;
         }
-        match record.what {
-            What::State(state) => self.look(record.at_us, State { all: false, ..state }),
-            _ => self.add(record),
+        let at_us = record.at_us;
+        let changes = match record.what {
+            What::State(state) => {
+                self.reporting.extend(state.all.then(|| state.node.clone()));
+                Some(State { all: false, ..state })
+            }
+            _ => {
+                let changes = self.changes_by(&record);
+                self.add(record);
+                changes
+            }
+        };
+        changes.into_iter().for_each(|changes| self.look(at_us, changes));
+    }
+
+    /// What follows from an event. A node's own reports are more exact, but they may come long after a fault.
+    fn changes_by(&mut self, record: &Record) -> Option<State> {
+        let changes = State::changes_by(record)?;
+        if matches!(record.event.as_deref(), Some(NodeEvent::Started { .. })) {
+            self.reporting.remove(&changes.node);
         }
+        match self.reporting.contains(&changes.node) {
+            true => matches!(record.what, What::Fault { .. }).then_some(State { up: None, ..changes }),
+            false => Some(changes),
+        }
+    }
+
+    /// About `recent_max` of the newest lines, after at most `past_max` earlier ones from `past`, which has the same
+    /// story in less detail. Also returns the place after them.
+    pub fn story_after(&self, past: &Recorder, past_max: usize, recent_max: usize) -> (Story, u64) {
+        let start = usize::try_from(self.place_for_new_reader(recent_max) - self.dropped).unwrap_or(usize::MAX);
+        // The two are joined at a time, so that each event is in exactly one of them.
+        let joint_us = self.lines.get(start).map_or(0, |line| line.at_us);
+        let before_joint = |story: &Recorder| story.lines.partition_point(|line| line.at_us < joint_us);
+        let end = before_joint(past);
+        let begin = end.saturating_sub(past_max);
+        let mut story = Recorder::new(self.header.clone());
+        story.dropped = past.dropped + begin as u64;
+        (story.missed, story.now_us) = (story.dropped + self.missed - self.dropped, self.now_us);
+        let lines = past.lines.range(begin..end).chain(self.lines.range(before_joint(self)..));
+        lines.for_each(|line| story.keep(line.clone()));
+        (story.finish(), self.dropped + self.lines.len() as u64)
     }
 
     /// The present state of a node.
@@ -215,10 +258,13 @@ impl Recorder {
     }
 
     fn push(&mut self, record: Record, is_start: bool) {
-        let Some(line) = Line::of(&record.at(self.now_us), is_start) else {
-            self.missed += 1;
-            return;
-        };
+        match Line::of(&record.at(self.now_us), is_start) {
+            Some(line) => self.keep(line),
+            None => self.missed += 1,
+        }
+    }
+
+    fn keep(&mut self, line: Line) {
         self.bytes += line.bytes();
         self.lines.push_back(line);
         // Two records are reserved: for the number of missing ones, and for the mark at the first difference.
@@ -300,6 +346,50 @@ mod tests {
         assert_eq!(lines.count() as u64, end - next);
         assert_eq!(story.lines_from(end, 9).1, end);
         assert_eq!(story.state("n1").and_then(|state| state.term), Some(4_999));
+    }
+
+    #[test]
+    fn states_follow_from_events_until_a_node_reports_them() {
+        let mut story = recorder();
+        let term = raftctl_raft::Term(2);
+        let started = || NodeEvent::Started { term, last: raftctl_raft::Index(1), last_term: None };
+        let follows = NodeEvent::Raft(raftctl_raft::Event::LeaderKnown { term, leader: "n2".to_owned() });
+        let learner = State { all: true, role: Some("learner".into()), ..State::down("n1".into()) };
+        for (record, role, cut) in [
+            (Record::of(1, "n1", started()), "follower", 0),
+            (Record::new(2, What::State(learner)), "learner", 0),
+            (Record::of(3, "n1", follows), "learner", 0),
+            (Record::of(4, "n1", NodeEvent::links(Vec::new(), vec!["n2".into()], 2)), "learner", 1),
+            (Record::of(5, "n1", started()), "follower", 0),
+        ] {
+            story.take(record.clone());
+            let state = story.state("n1").expect("it has one");
+            assert_eq!(
+                (state.role.as_deref(), state.cut.as_ref().map(Vec::len)),
+                (Some(role), Some(cut)),
+                "{record:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_story_that_has_lost_its_beginning_gets_each_event_once_from_the_past() {
+        let (mut all, mut past) = (Recorder { records_max: 3_000, ..recorder() }, recorder());
+        for at in 0..3_000 {
+            for story in [&mut all, &mut past] {
+                story.look(at, State { term: Some(at), ..State::down("n1".into()) });
+                story.tell(at, What::say(at.to_string()));
+            }
+        }
+        let said = |past_max| {
+            let (story, _) = all.story_after(&past, past_max, 1_000);
+            let is_cut = story.records().any(|record| matches!(record.what, What::Missed { .. }));
+            let texts = story.records().filter(|record| matches!(record.what, What::Say { .. }));
+            (texts.map(|record| record.at_us).collect::<Vec<_>>(), is_cut)
+        };
+        assert_eq!(said(10_000), ((0..3_000).collect(), false));
+        let (times, is_cut) = said(1_000);
+        assert!(is_cut && times.iter().copied().eq(times[0]..3_000) && times.len() < 1_000, "{times:?}");
     }
 
     #[test]

@@ -106,7 +106,12 @@ impl State {
         }
         let nobody = String::new;
         let (role, leader, term) = match record.event.as_deref()? {
-            NodeEvent::Started { term, .. } => ("follower", None, *term),
+            // Injected faults end with their process.
+            NodeEvent::Started { term, .. } => {
+                (state.cut, state.deaf) = (Some(Vec::new()), Some(Vec::new()));
+                state.end_slowness();
+                ("follower", Some(nobody()), *term)
+            }
             NodeEvent::Links { from, to, .. } => {
                 (state.cut, state.deaf) = (Some(to.clone()), Some(from.clone()));
                 return Some(state);
@@ -124,8 +129,7 @@ impl State {
                 return Some(state);
             }
             NodeEvent::FullSpeed => {
-                (state.slow, state.late_ms) = (Some(Vec::new()), Some(0));
-                (state.loss_per_million, state.disk_ms) = (Some(0), Some(0));
+                state.end_slowness();
                 return Some(state);
             }
             NodeEvent::Raft(event) => match event {
@@ -149,6 +153,11 @@ impl State {
         };
         (state.role, state.leader, state.term) = (Some(role.to_owned()), leader, Some(term.0));
         Some(state)
+    }
+
+    fn end_slowness(&mut self) {
+        (self.slow, self.late_ms) = (Some(Vec::new()), Some(0));
+        (self.loss_per_million, self.disk_ms) = (Some(0), Some(0));
     }
 
     /// The state of a node, from its consensus core. Other nodes have their ids as names.

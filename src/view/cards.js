@@ -8,13 +8,21 @@ function cardTop(text, canClose = true) {
 const cardButton = (text, data) => html("button", { class: "go", ...data }, text);
 const minorButton = (text, data) => html("button", { class: "go alt", ...data }, text);
 
+const RIGHT_TO_LEFT = ["Hebr", "Arab", "Syrc", "Thaa", "Nkoo", "Adlm", "Mand", "Samr"].map(name => `\\p{sc=${name}}`);
+const RIGHT_TO_LEFT_WORD = `(?:[${RIGHT_TO_LEFT.join("")}][\\p{M}\\u0640\\u200c\\u200d]*)+`;
+const RIGHT_TO_LEFT_WORDS = new RegExp(`(${RIGHT_TO_LEFT_WORD}(?: ${RIGHT_TO_LEFT_WORD})*)`, "u");
+
+// Isolates words in right-to-left scripts. Otherwise they change places with the signs and numbers after them.
+const inOrder = text => text.split(RIGHT_TO_LEFT_WORDS).map((part, i) => (i % 2 ? html("bdi", {}, part) : part));
+
 // Returns a definition list of the rows that have a text.
 function factsList(rows) {
   const known = Object.entries(rows).filter(([, text]) => text);
-  return known.flatMap(([name, text]) => [html("dt", {}, name), html("dd", {}, String(text))]);
+  return known.flatMap(([name, text]) => [html("dt", {}, name), html("dd", {}, inOrder(String(text)))]);
 }
 
 function showCard(card) {
+  isHeldByCard ||= atPresent;
   atPresent = false;
   stopPlaying();
   openQuestion = null;
@@ -163,14 +171,13 @@ function openMessage(message) {
   ]);
 }
 
-// Stories have no contents of entries, so the server reads them from the data of the nodes.
-function fetchEntry(node, index) {
-  const entry = `story=${encodeURIComponent(story.id)}&node=${encodeURIComponent(node)}&index=${index}`;
-  return sendRequest(`entry?${entry}`);
-}
+// Stories have no contents of entries, so the server reads them from the data of the nodes. Another entry may have the
+// index by now, so the request names the term, and for the laboratory also the moment.
+const fetchEntry = entry => sendRequest(`entry?${new URLSearchParams({ story: story.id, ...entry })}`);
 
 async function openEntry(name, indexText) {
   const index = +indexText;
+  const term = termOf(world.nodes[name], index);
   const head = html("h2", {}, "…");
   const facts = html("dl");
   const command = html("p");
@@ -185,15 +192,15 @@ async function openEntry(name, indexText) {
   } else {
     showCard(card);
   }
-  const answer = await fetchEntry(name, index);
+  const answer = await fetchEntry({ node: name, index, term, us: Math.floor(story.timeAt(now)) });
   if (!answer?.ok) {
     head.textContent = (await answer?.text()) || NO_SERVER;
     return;
   }
   const entry = await answer.json();
-  head.textContent = entryText(entry);
+  head.replaceChildren(...inOrder(entryText(entry)));
   facts.replaceChildren(...factsList(entryFacts(entry)));
-  command.replaceChildren(html("code", {}, entry.command));
+  if (entry.command) command.replaceChildren(html("code", {}, entry.command));
 }
 
 function entryLink(name, index, text) {
@@ -207,7 +214,8 @@ function entryText({ kind, says }) {
   return says.replace(/^config /, "Members: ").replace(/^call /, "Call: ");
 }
 
-function entryFacts({ answer, error, term, time, payload_bytes }) {
+function entryFacts({ answer, error, term, time, payload_bytes, replaced }) {
   const written = time ? `${time.slice(0, 19).replace("T", " ")} UTC` : "";
-  return { Answer: answer, Error: error, Term: term, Written: written, Size: `${payload_bytes} bytes` };
+  const Later = replaced && "Another leader has replaced it.";
+  return { Later, Answer: answer, Error: error, Term: term, Written: written, Size: `${payload_bytes} bytes` };
 }

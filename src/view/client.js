@@ -1,6 +1,6 @@
 // Shows a client of a running cluster, and what it has written.
 
-const WRITTEN_KEY = "city"; // not a colour: in the picture, colours are terms
+const WRITTEN_KEY = "city"; // not a colour: in the picture, colours are terms. Commands name `setup.key`.
 const HEADLINE_MS = 4000; // time for which the headline mentions a success
 const LONG_WAIT_MS = 2500;
 const FLIGHT_MS = 500; // time that a request takes to its node
@@ -31,10 +31,10 @@ let isReading = false;
 async function readEntry(name, index, term) {
   if (isReading) return;
   isReading = true;
-  const answer = await fetchEntry(name, index);
+  const answer = await fetchEntry({ node: name, index, term });
   const entry = answer?.ok ? await answer.json() : null;
   // The log may have changed meanwhile, or not be on disk yet; then the entry is read again later.
-  if (entry?.term == term) entryValues.set(`${index}@${term}`, entryValue(entry));
+  if (entry) entryValues.set(`${index}@${term}`, entryValue(entry));
   const finish = () => {
     isReading = false;
     draw();
@@ -81,6 +81,7 @@ function clientHeadline() {
 
 function readHeadline({ order: { node }, result }) {
   if (!result) return `A client asks ${node} for the ${WRITTEN_KEY}.`;
+  if (result.ok && result.value == null) return `${node} answers: there is no ${WRITTEN_KEY} yet.`;
   if (result.ok) return `${node} answers: the ${WRITTEN_KEY} is ${result.value}.`;
   const isCutOff = world.nodes[node].up && /no effect/.test(result.says);
   if (!isCutOff) return `${node} gives no answer: ${plainText(result.says)}.`;
@@ -154,7 +155,7 @@ function callText({ order, result }, hasEnded, hasFailed) {
   const isRead = order.do == "read";
   if (wasRefused({ order, result })) return "refused";
   if (hasFailed) return "no answer";
-  if (hasEnded) return isRead ? result.value : "written";
+  if (hasEnded) return isRead ? (result.value ?? "none") : "written";
   return isRead ? `${WRITTEN_KEY}?` : `${WRITTEN_KEY} = …`;
 }
 

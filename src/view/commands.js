@@ -27,6 +27,7 @@ function readCommand(line) {
   return { words, options };
 }
 
+const EXIT_NO_KEY = 3;
 const EXIT_UNAVAILABLE = 4;
 const EXIT_UNKNOWN = 6;
 
@@ -62,6 +63,7 @@ const COMMANDS = {
 async function request(order, { node, timeout }) {
   const timeout_ms = timeout ? parseFloat(timeout) * 1000 : undefined;
   const { ok, says, value, revision } = await orderAndWait({ ...order, node, timeout_ms });
+  if (ok && value == null) return { exit: EXIT_NO_KEY, prints: "there is no such key" };
   if (ok) return { exit: 0, prints: order.do == "write" ? `written at revision ${revision}` : value };
   return { exit: /may or may not/.test(says) ? EXIT_UNKNOWN : EXIT_UNAVAILABLE, prints: says };
 }

@@ -16,8 +16,11 @@ use super::live::LiveStory;
 /// Maximum length of an action from the page, in bytes.
 pub(super) const ACTION_BYTES_MAX: u64 = 64 * 1024;
 
-/// The key that the buttons write and read.
-const KEY: &str = "city";
+/// The key that the buttons write and read, as lessons do.
+pub(super) const KEY: &str = "city";
+
+/// The same in a cluster with the user's own data, whose keys the buttons must not overwrite.
+const KEY_BESIDE_DATA: &str = "raftctl-view/city";
 
 /// Values for writes, used in turn, so that users can tell the writes in the log apart. They are no colours,
 /// because the page uses those for terms.
@@ -40,6 +43,7 @@ pub struct Controls {
     cluster: String,
     /// What a user has to add to a typed command for this cluster: nothing, or ` --cluster NAME`.
     pub(super) flags: String,
+    pub(super) key: &'static str,
     /// Number of writes so far.
     writes: AtomicUsize,
 }
@@ -126,7 +130,7 @@ pub(super) struct ActionOutcome {
     ok: bool,
     /// Why the command has failed; empty after a success.
     says: String,
-    /// The value that was written or read.
+    /// The value that was written or read; none if a read has found no key.
     #[serde(skip_serializing_if = "Option::is_none")]
     value: Option<String>,
     /// The index of the entry that a write has created.
@@ -161,8 +165,8 @@ impl Action {
     }
 
     /// The command, and its arguments. `value` is what a write puts.
-    fn command<'a>(&'a self, value: &'a str) -> (&'a [&'a str], Vec<Cow<'a, str>>) {
-        let (command, arguments) = self.words(value);
+    fn command<'a>(&'a self, key: &'a str, value: &'a str) -> (&'a [&'a str], Vec<Cow<'a, str>>) {
+        let (command, arguments) = self.words(key, value);
         let mut arguments: Vec<Cow<'a, str>> = arguments.into_iter().map(Cow::Borrowed).collect();
         if let Action::Split { from, .. } = self {
             arguments.extend(["--from".into(), from.join(",").into()]);
@@ -170,7 +174,7 @@ impl Action {
         (command, arguments)
     }
 
-    fn words<'a>(&'a self, value: &'a str) -> (&'a [&'a str], Vec<&'a str>) {
+    fn words<'a>(&'a self, key: &'a str, value: &'a str) -> (&'a [&'a str], Vec<&'a str>) {
         match self {
             Action::Kill { node } => (&["cluster", "kill"], vec![node]),
             Action::Pause { node } => (&["cluster", "pause"], vec![node]),
@@ -189,9 +193,9 @@ impl Action {
             }
             Action::Write { node } => {
                 let at_node = node.iter().flat_map(|node| ["--node", node]);
-                (&["put"], [KEY, value].into_iter().chain(at_node).collect())
+                (&["put"], [key, value].into_iter().chain(at_node).collect())
             }
-            Action::Read { node } => (&["get", KEY], vec!["--node", node]),
+            Action::Read { node } => (&["get"], vec![key, "--node", node]),
         }
     }
 }
@@ -199,7 +203,13 @@ impl Action {
 impl Controls {
     pub fn new(program: PathBuf, cluster: &str, flags: &str) -> Controls {
         let (cluster, flags) = (cluster.to_owned(), flags.to_owned());
-        Controls { program, cluster, flags, writes: AtomicUsize::new(0) }
+        Controls { program, cluster, flags, key: KEY_BESIDE_DATA, writes: AtomicUsize::new(0) }
+    }
+
+    /// The controls for a cluster that was started only for the page or for a lesson.
+    #[must_use]
+    pub fn without_user_data(self) -> Controls {
+        Controls { key: KEY, ..self }
     }
 
     /// Runs the command for an action, which the page has sent as JSON.
@@ -216,7 +226,7 @@ impl Controls {
             Action::Write { .. } => CITIES[self.writes.fetch_add(1, Ordering::Relaxed) % CITIES.len()],
             _ => "",
         };
-        let (command, arguments) = action.command(value);
+        let (command, arguments) = action.command(self.key, value);
         let typed = format!("raftctl {}{} {}", command.join(" "), self.flags, arguments.join(" "));
         let typed = typed.trim_end().to_owned();
         let mut child = child::command(&self.program, Some(&self.cluster));
@@ -227,12 +237,9 @@ impl Controls {
         match running.await.unwrap_or_else(|error| Err(error.into())) {
             Ok(command) => {
                 let document: Document = serde_json::from_slice(&command.stdout).unwrap_or_default();
-                outcome.ok = command.has_succeeded;
-                outcome.says = match document.found {
-                    _ if command.has_succeeded => String::new(),
-                    Some(false) => format!("it has no {KEY}"),
-                    _ => command.message(),
-                };
+                // That the key is missing is an answer, too.
+                outcome.ok = command.has_succeeded || document.found == Some(false);
+                outcome.says = if outcome.ok { String::new() } else { command.message() };
                 match action {
                     Action::Write { .. } => outcome.revision = document.revision,
                     _ => outcome.value = document.value.map(|value| value.chars().take(VALUE_CHARACTERS_MAX).collect()),

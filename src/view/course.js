@@ -13,10 +13,11 @@ const asList = value => (value == null ? [] : Array.isArray(value) ? value : [va
 // Thrown when the reader has begun another lesson, so that this one ends.
 class Left extends Error {}
 
-function beginCourse(title, take) {
-  const begun = { title, parts: [], isShown: false, number: 0, background: [] };
+function beginCourse(title, address, take) {
+  const begun = { title, address, parts: [], isShown: false, number: 0, background: [] };
   course = begun;
   setup.lesson = true;
+  noteAddress();
   document.body.classList.add("taught");
   take(begun).catch(error => {
     if (course != begun) return;
@@ -67,7 +68,7 @@ async function takeLesson(number) {
   $("#stories").close();
   const all = JSON.parse(await askSimulator({ ask: "lessons" }));
   const { lesson: title, ...content } = all[number - 1];
-  beginCourse(`${number}. ${title}`, async taken => {
+  beginCourse(`${number}. ${title}`, { lesson: number }, async taken => {
     if (content.cluster?.program) {
       const text = "The nodes of this lesson run a program of their own, so it begins in a terminal:";
       addPart(taken, { text });
@@ -219,7 +220,7 @@ async function takeRiddle(number) {
   const id = `riddle-${number}`;
   openedTexts[id] = { story: blindStory(await askSimulator({ ask: "play", script, without: riddle.rule }), riddle) };
   openedScripts[id] = id;
-  beginCourse(`Riddle ${number}: ${riddle.title}`, async taken => {
+  beginCourse(`Riddle ${number}: ${riddle.title}`, { story: id }, async taken => {
     taken.words = { hint: riddle.hints.join(" ") };
     addPart(taken, { text: riddle.symptom, scene: { script: id, without: "" } });
     addPart(taken, { text: "One rule of Raft was not kept. Watch the nodes, go back and forth, and look for it." });

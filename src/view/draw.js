@@ -18,8 +18,10 @@ for (const [name, presses] of Object.entries({ pointerdown: true, pointerup: fal
 }
 
 // Replaces the children of `parent`. Each item of `list` has a look and a function that builds the element. Elements
-// with the same look stay, because building is slow.
+// with the same look stay, because building is slow. The focus stays in `parent`.
 function fillChildren(parent, list) {
+  const hasFocus = () => parent.contains(document.activeElement);
+  const hadFocus = hasFocus();
   let old = parent.firstChild;
   const removeOld = () => {
     const next = old.nextSibling;
@@ -33,6 +35,7 @@ function fillChildren(parent, list) {
     else parent.insertBefore(Object.assign(build(), { look }), old);
   });
   while (old) removeOld();
+  if (hadFocus && !hasFocus()) $("button, [tabindex]", parent)?.focus({ preventScroll: true });
 }
 
 const REPLAY_RECORDS_MAX = 4000;
@@ -142,6 +145,7 @@ function drawEyebrow(isLost) {
     chapterText(),
     live && atPresent ? writesText(story) : "",
     dateText(),
+    story.from == "cluster" && story.timeAt(now) < story.messages[0]?.sentAt - 1e6 ? "without messages" : "",
     !live && isFast(story, now) ? "nothing new happens, so time runs faster" : "",
   ];
   if (changed("eyebrow", parts.filter(Boolean).join(" · "))) $("#eyebrow").textContent = drawn.eyebrow;
@@ -158,6 +162,7 @@ function dateText() {
   const { live, began, from, leftOutBySecond } = story;
   if (live && leftOutBySecond[Math.floor(now / 1000)] > 4) return "some messages are left out";
   if (!began) return "";
-  if (live) return "times are UTC";
-  return `${from == "logs" ? "from logs of " : ""}${began.slice(0, 10)}, times are UTC`;
+  if (live && atPresent) return "times are UTC";
+  const date = new Date(story.beganMs + story.timeAt(now) / 1000).toISOString().slice(0, 10);
+  return `${from == "logs" ? "from logs of " : ""}${date}, times are UTC`;
 }

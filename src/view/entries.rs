@@ -1,13 +1,13 @@
 //! Reads the contents of log entries. Stories have no keys or values, so the page requests each entry that it shows.
 //!
 //! `raftctl log show` reads the entry in a child process, because a log may be long or damaged. The page shows that
-//! command, too.
+//! command, too. An index and a term name an entry. If a later leader has replaced it, it is still in an older segment.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::fs::File;
 use std::io::{self, Write as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::Arc;
 
@@ -22,11 +22,15 @@ const OUTPUT_BYTES_MAX: u64 = 64 << 20;
 /// Maximum length of an entry's content on the page, in characters.
 const CONTENT_CHARACTERS_MAX: usize = 1_000;
 
+/// Maximum number of segments in which a replaced entry is searched.
+const SEGMENTS_MAX: usize = 8;
+
 /// Where the log entries of a story can be read.
 #[derive(Clone, Debug)]
 pub enum EntrySource {
-    /// A cluster of this machine, with the `flags` of its `Controls`.
-    Cluster { name: String, flags: String },
+    /// A cluster of this machine, with the `flags` of its `Controls`. `segments` lists the files in `directory` that may
+    /// have had an index of a node's log, the newest first.
+    Cluster { name: String, flags: String, directory: PathBuf, segments: fn(&Path, &str, u64) -> Vec<PathBuf> },
     /// For each node, the path of its log as an argument of `raftctl log show`.
     Paths(BTreeMap<String, OsString>),
     /// A bundle that a user dropped on the page. It has the logs of these nodes.
@@ -86,17 +90,25 @@ struct Entry {
 struct EntryWithCommand<'a> {
     /// The command that prints the entry in a terminal.
     command: &'a str,
+    /// Whether the log no longer has the entry.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    replaced: bool,
     #[serde(flatten)]
     entry: Entry,
 }
 
 impl EntrySource {
-    /// Reads one entry, as JSON for the page.
+    /// Reads the entry with this index and this term, as JSON for the page. Without a term, any entry at the index fits.
     ///
     /// # Errors
     /// Why it cannot be read, as a sentence.
-    pub(super) async fn entry(&self, program: &Path, node: &str, index: u64) -> Result<Vec<u8>, String> {
-        let unreadable = |error: io::Error| format!("The entry cannot be read: {error}.");
+    pub(super) async fn entry(
+        &self,
+        program: &Path,
+        node: &str,
+        index: u64,
+        term: Option<u64>,
+    ) -> Result<Vec<u8>, String> {
         let no_log = || format!("The log of {node:?} is not here.");
         let in_bundle = |file: &str| OsString::from(format!("{file}:{node}"));
         // What the command gets, and what a user would type in its place.
@@ -111,13 +123,33 @@ impl EntrySource {
             }
             EntrySource::Dropped { .. } => return Err(no_log()),
         };
-        let typed = format!("raftctl log show{flags} {} --index {index}", typed.to_string_lossy());
+        let is_meant = |entry: &Entry| term.is_none_or(|term| entry.term == term);
+        let command = |flags: &str, log: &OsStr| format!("raftctl log show{flags} {} --index {index}", log.display());
+        if let Some(entry) = self.read(program, &argument, index).await?.filter(is_meant) {
+            return Ok(entry.for_page(&command(flags, &typed), false));
+        }
+        let segments = match self {
+            EntrySource::Cluster { directory, segments, .. } => segments(directory, node, index),
+            EntrySource::Paths(_) | EntrySource::Dropped { .. } => Vec::new(),
+        };
+        for segment in segments.iter().take(SEGMENTS_MAX) {
+            if let Some(entry) = self.read(program, segment.as_os_str(), index).await?.filter(is_meant) {
+                return Ok(entry.for_page(&command("", segment.as_os_str()), true));
+            }
+        }
+        let of_term = term.map_or(String::new(), |term| format!(" of term {term}"));
+        Err(format!("The log of {node} does not have entry {index}{of_term} any more."))
+    }
+
+    /// The entry that `raftctl log show` prints at an index of a log.
+    async fn read(&self, program: &Path, log: &OsStr, index: u64) -> Result<Option<Entry>, String> {
+        let unreadable = |error: io::Error| format!("The entry cannot be read: {error}.");
         let cluster = match self {
             EntrySource::Cluster { name, .. } => Some(name.as_str()),
             EntrySource::Paths(_) | EntrySource::Dropped { .. } => None,
         };
         let mut command = child::command(program, cluster);
-        command.args(["log", "show"]).arg(argument).args(["--index", &index.to_string()]);
+        command.args(["log", "show"]).arg(log).args(["--index", &index.to_string()]);
         if let EntrySource::Dropped { bundle, .. } = self {
             command.stdin(bundle.as_stdin().map_err(unreadable)?);
         }
@@ -126,18 +158,21 @@ impl EntrySource {
         let mut entries =
             outcome.stdout.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok());
         match entries.find(|entry: &Entry| entry.index == index) {
-            Some(mut entry) => {
-                shorten(&mut entry.says);
-                entry.says.extend(entry.outcome_says.take().map(|outcome| format!(" [{outcome}]")));
-                // The page shows the answer of a program as text.
-                let mut answer = entry.answer.take().map(|answer| answer.to_string());
-                [&mut answer, &mut entry.error].into_iter().flatten().for_each(shorten);
-                entry.answer = answer.map(serde_json::Value::String);
-                Ok(serde_json::to_vec(&EntryWithCommand { command: &typed, entry }).expect("an entry is plain data"))
-            }
-            None if !outcome.has_error() => Err(format!("The log of {node} does not have entry {index} any more.")),
-            None => Err(outcome.message()),
+            None if outcome.has_error() => Err(outcome.message()),
+            found => Ok(found),
         }
+    }
+}
+
+impl Entry {
+    fn for_page(mut self, command: &str, replaced: bool) -> Vec<u8> {
+        shorten(&mut self.says);
+        self.says.extend(self.outcome_says.take().map(|outcome| format!(" [{outcome}]")));
+        // The page shows the answer of a program as text.
+        let mut answer = self.answer.take().map(|answer| answer.to_string());
+        [&mut answer, &mut self.error].into_iter().flatten().for_each(shorten);
+        self.answer = answer.map(serde_json::Value::String);
+        serde_json::to_vec(&EntryWithCommand { command, replaced, entry: self }).expect("an entry is plain data")
     }
 }
 

@@ -2,7 +2,7 @@
 
 const EVENTS_SHOWN = 40;
 const COMMAND_STAYS_MS = 9000;
-const NOTHING_YET = "Nothing has happened since this page was opened.";
+const NOTHING_YET = "The nodes have reported no events so far.";
 const BREAK_SOMETHING = " Choose a node, and break it with a button. Start and Heal repair it.";
 let focusBeforeCard = null; // what had the focus before a key opened a card
 
@@ -17,7 +17,13 @@ function drawCard() {
   focusBeforeCard = $(":focus-visible");
   const parts = openQuestion ? questionCard() : openCard;
   $("#tell").replaceChildren(html("div", { id: "card", role: openQuestion && "alert" }, parts));
+  revealCard();
   if (focusBeforeCard) $("#card .shut, #card .go")?.focus({ preventScroll: true });
+}
+
+// On a phone, a card stands above the picture.
+function revealCard() {
+  if ($("#tell").getBoundingClientRect().top < 0) $("#tell").scrollIntoView();
 }
 
 function drawLessonCard() {
@@ -27,7 +33,8 @@ function drawLessonCard() {
 }
 
 function drawEventList() {
-  const newest = world.events.slice(-4).map(event => event.position + event.text + event.also + writtenText(event));
+  const look = item => [story.key, item.position, item.count, item.node, item.also, item.text, writtenText(item)];
+  const newest = world.events.slice(-EVENTS_MERGED).map(look);
   if (isPressed || !changed("card", [story.key, world.events.length, newest].join())) return;
   const events = world.events.slice(-EVENTS_SHOWN).reverse();
   const hint = () => html("p", { class: "hint" }, NOTHING_YET, setup.controls ? BREAK_SOMETHING : "");
@@ -36,18 +43,18 @@ function drawEventList() {
     ...(story.live && !events.length ? [["hint", hint]] : []),
     ["list", () => html("ol", { id: "list" })],
   ]);
-  const look = event => [story.key, event.position, event.node, event.also, event.text, writtenText(event)].join();
   fillChildren(
     $("#list"),
-    events.map(event => [look(event), () => eventLine(event)]),
+    events.map(event => [look(event).join(), () => eventLine(event)]),
   );
 }
 
 function eventLine(event) {
-  const { position, rule } = event;
+  const { position, rule, count } = event;
   const kind = event.isBad ? "bad" : event.isFault ? "fault" : event.isProse ? "prose" : "";
-  const time = html("time", {}, clockText(story, story.timeAt(position)));
-  const text = html("span", {}, `${eventNodes(event)} ${eventText(story, event)}${writtenText(event)}`);
+  const time = html("time", {}, clockText(story, event.time));
+  const times = count > 1 ? ` (${count} times)` : "";
+  const text = html("span", {}, `${eventNodes(event)} ${eventText(story, event)}${writtenText(event)}${times}`);
   const line = html("button", { "data-at": position, class: "line" }, time, " ", text);
   const why = setup.rules[rule] && html("button", { class: "rule", "data-rule": rule }, "Why?");
   return html("li", { class: kind }, line, why);

@@ -147,9 +147,7 @@ function placeRecord(story, record, recordBefore) {
   if (record.is == "say") addText(story, record, recordBefore);
   // After a semicolon, an event says what the rules demand now. Nodes that break a rule may do something else.
   if (record.is == "event" && story.without?.length) record.says = record.says.split("; ")[0];
-  if (isStep(record) && Math.round(record.position) != story.steps.at(-1)) {
-    story.steps.push(Math.round(record.position));
-  }
+  if (isStep(record) && record.position != story.steps.at(-1)) story.steps.push(record.position);
   if (record.is == "fault" && record.n) story.faults.push(record);
   // If the nodes break a rule, the picture shows a wrong answer, so the film asks nothing.
   if (record.is == "ask" && !story.without?.length) story.questions.push(record);

@@ -7,9 +7,10 @@ function rolesIn(story, world) {
   const leadsOn = ({ removed, role }) => !removed || role == "leader";
   const known = story.nodes.filter(name => nodes[name].known && leadsOn(nodes[name]));
   const running = known.filter(name => isRunning(nodes[name]));
-  // Logs do not show which nodes run.
+  // Logs do not show which nodes run, and a node without records may run.
+  const mayMeet = meets => name => meets(name) || isUnrecorded(story, world, name);
   const isQuorum = (groups, meets) =>
-    story.from == "logs" || groups.every(group => group.filter(meets).length * 2 > group.length);
+    story.from == "logs" || groups.every(group => group.filter(mayMeet(meets)).length * 2 > group.length);
   const isInTouch = (leader, isLinked) =>
     nodes[leader].isAlone ||
     isQuorum(votersFor(story, world, leader), name => name == leader || (isRunning(nodes[name]) && isLinked(name)));
@@ -41,6 +42,9 @@ function rolesIn(story, world) {
     preCandidates: leader ? [] : running.filter(name => nodes[name].role == "pre-candidate"),
   };
 }
+
+// A real node reports only what has happened since its last start.
+const isUnrecorded = (story, { nodes }, name) => story.from == "cluster" && !!name && !nodes[name]?.known;
 
 const isRunning = node => node.up && !node.paused;
 
@@ -135,6 +139,8 @@ function pictureText(story, world, roles) {
   }
   if (leader) return `${leader} leads term ${termOfNode(leader)}${leaderProgress(story, world, roles)}`;
   if (stillLeads) return stillLeads;
+  const followed = running.map(name => world.nodes[name].leader).find(name => isUnrecorded(story, world, name));
+  if (followed) return `The nodes follow ${followed}, whose records of this time are not here.`;
   if (!roles.hasQuorum) {
     const count = voters.filter(name => running.includes(name)).length;
     if (world.hasWitness) return `Nobody leads: ${count} of ${voters.length} nodes run, and the witness names who may.`;
@@ -229,7 +235,7 @@ function writeProgress(story, world, { leader: leaderName, known, running }) {
   const hasEarlierEntries =
     leader.first > earlierCommit.index || termOf(leader, earlierCommit.index) == earlierCommit.term;
   const cutOff = cutOffText(world, leaderName, running);
-  if (!cutOff && world.leaderCount > 1 && hasCommittedOnlyFirst && hasEarlierEntries) {
+  if (!cutOff && world.leaderCount > 1 && earlierCommit.index && hasCommittedOnlyFirst && hasEarlierEntries) {
     return `${without}; no committed write was lost.`;
   }
   const hasCommittedInTerm = leader.commit && termOf(leader, leader.commit) == leader.term;

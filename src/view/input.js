@@ -24,7 +24,7 @@ const CLICK_ACTIONS = {
   go: ({ go }) => leaveCard(go),
   at: ({ at }) => {
     stopPlaying();
-    seek(+at + 1);
+    seek(+at);
   },
 };
 
@@ -46,11 +46,12 @@ function chooseTab(tab) {
 
 // Closes a card, and goes on as its button says.
 function leaveCard(way) {
+  const returns = isHeldByCard;
   closeCards();
   if (way == "wrong") return seek(story.differs.position + 40);
   if (way == "again") playScene(story);
-  else if (story.live) return goLive();
-  else playing = way == "on";
+  else if (returns) return goLive();
+  else if (!story.live) playing = way == "on";
   drawPlayButton();
   draw();
 }
@@ -100,6 +101,7 @@ function closeCardByKey() {
 function setTheme(name) {
   document.documentElement.dataset.theme = name;
   if (!story) return;
+  noteAddress();
   drawOverview();
   draw();
 }

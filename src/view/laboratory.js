@@ -19,7 +19,40 @@ const NODES = 3;
 const randomSeed = () => Math.floor(Math.random() * 2 ** 32);
 const beginCluster = (nodes, options = {}) =>
   replaceCluster({ ask: "begin", cluster: { seed: randomSeed(), nodes, options } });
-const clusterBegun = beginCluster(+(addressPart("nodes", count => /^[1-9]$/.test(count)) ?? NODES));
+const clusterBegun = beginAsAddressed();
+
+// The address may have a run: the beginning of a cluster and all orders, with which it goes the same way again.
+async function beginAsAddressed() {
+  const nodes = +(addressPart("nodes", count => /^[1-9]$/.test(count)) ?? NODES);
+  const text = addressPart("run", () => true);
+  try {
+    if (text) return await replay(JSON.parse(atob(text)));
+  } catch (error) {
+    const why = /too long/.test(error.message) ? "is too long to be replayed" : "is incomplete or damaged";
+    warnings.push(`The run in the address ${why}, so these are new nodes.`);
+  }
+  await beginCluster(nodes);
+}
+
+async function replay(run) {
+  const isSame = JSON.parse(await askSimulator({ ask: "replay", run }));
+  // The list of events names the values that were written. Orders are numbered from 1.
+  run.orders.forEach(([, order], i) => {
+    if (order.do != "write") return;
+    writeCount++;
+    waitingOrders.set(i + 1, result => actions.push({ order, result, position: 0, endedAt: -Infinity }));
+  });
+  if (!isSame) warnings.push("The address comes from another version, in which these nodes behaved differently.");
+}
+
+// The parts of the address that only the laboratory has. What no address can open is named as a story that is not here.
+async function laboratoryAddress() {
+  if (course) return { story: null, without: null, at: null, ...course.address };
+  if (story.id != CLUSTER) return {};
+  const run = await askSimulator({ ask: "run" }).catch(showError);
+  if (!run || run == "null") return { story: "not-in-this-address" };
+  return { run: btoa(run).replace(/=+$/, "") };
+}
 
 // Sends a request after which other nodes run. Their records and outcomes must not be taken for those of the old ones.
 async function replaceCluster(question) {
@@ -38,7 +71,7 @@ async function openCluster() {
 // Answers like the server: each function gets the query of the address, and the body.
 const ANSWERS = {
   stories: () => JSON.stringify(laboratory.setup),
-  entry: ({ node, index }) => askSimulator({ ask: "entry", node, index: +index }),
+  entry: ({ node, index, term, us }) => askSimulator({ ask: "entry", node, index: +index, term: +term, us: us && +us }),
   status: () => askSimulator({ ask: "status" }),
   do: (_, body) => giveOrder(JSON.parse(body)),
   open: openText,

@@ -8,6 +8,7 @@ use base64::Engine as _;
 use serde::Serialize;
 use serde_json::json;
 
+use super::controls::KEY;
 use super::library;
 use super::page::{RulePages, page_of, policy_of, with_content, with_json};
 use super::simulators::Simulators;
@@ -74,7 +75,7 @@ fn content(rules: &RulePages, course: &Course) -> serde_json::Value {
     stories.extend(library::all().map(|script| entry(script.name, script.title, script.group, false)));
     let setup = json!({
         "open": "cluster", "without": "", "stories": stories, "rules": rules,
-        "controls": true, "flags": "", "fresh": true, "lesson": false,
+        "controls": true, "flags": "", "key": KEY, "fresh": true, "lesson": false,
     });
     let scripts: BTreeMap<&str, &str> = library::all().map(|script| (script.name, script.text)).collect();
     let mut content = json!({"setup": setup, "scripts": scripts});

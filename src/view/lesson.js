@@ -29,7 +29,7 @@ async function takeCard(event) {
   // If only a word was explained, the picture goes on.
   if (!lesson.parts.some(part => part.meaning)) await showPicture();
   draw();
-  if ($("#tell").getBoundingClientRect().top < 0) $("#tell").scrollIntoView();
+  revealCard();
   const usesKeys = $(":focus-visible") || document.activeElement == document.body;
   if (usesKeys) $("#card .lead")?.focus({ preventScroll: true });
 }

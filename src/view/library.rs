@@ -15,6 +15,17 @@ pub struct Shipped {
     pub text: &'static str,
 }
 
+impl Shipped {
+    /// Whether `word` is its whole name.
+    pub fn is_called(&self, word: &str) -> bool {
+        self.name == as_name(word)
+    }
+}
+
+fn as_name(word: &str) -> String {
+    word.to_lowercase().replace(['-', ' '], "_")
+}
+
 /// Every script, by group and name.
 pub fn all() -> impl Iterator<Item = Shipped> {
     SCRIPTS.split('\u{1}').filter_map(|part| {
@@ -30,7 +41,7 @@ pub fn all() -> impl Iterator<Item = Shipped> {
 /// # Errors
 /// All names that contain `word`, since there is not exactly one.
 pub fn find(word: &str) -> Result<Shipped, Vec<&'static str>> {
-    let wanted = word.to_lowercase().replace(['-', ' '], "_");
+    let wanted = as_name(word);
     if let Some(found) = all().find(|script| script.name == wanted) {
         return Ok(found);
     }

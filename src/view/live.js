@@ -5,10 +5,13 @@ const RECORDS_KEPT = 24000; // after so many records, the story is loaded again
 const WRITES_MEASURED = 500;
 
 function receiveRecords(followed, records) {
-  const openAgain = () => openStory(followed.id, "", { t: followed.timeAt(now), atPresent }, playing);
+  const { id, without } = followed;
+  const openAgain = () => openStory(id, without.join(), { t: followed.timeAt(now), atPresent }, playing);
   const hasJoined = record => record.n && !followed.nodes.includes(record.n);
   if (records.some(hasJoined)) return openAgain();
   addRecords(followed, records);
+  // In the laboratory, the address has the run so far.
+  if (laboratory && records.some(isStep)) noteAddress();
   measureWrites(followed, records);
   // The server sends a new page all events, but only the newest messages.
   const recordsMax = atPresent && !openCard ? RECORDS_KEPT : 4 * RECORDS_KEPT;

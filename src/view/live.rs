@@ -2,14 +2,15 @@
 //!
 //! The caller provides the records, and answers requests of pages for the status of the nodes; this module never
 //! connects to a node. A new page gets the newest records with all messages. Of the time before them it gets at most
-//! `PAST_MAX` records, without messages. A page that reconnects continues where it was.
+//! `PAST_MAX` records, without messages. A page that reconnects continues where it was. A saved story is made in the
+//! same way with larger limits, so it has everything that a page shows.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hyper::body::Bytes;
-use raftctl_story::{Header, Record, Recorder, State, Story, What};
+use raftctl_story::{Header, RECORDS_MAX, Record, Recorder, State, Story, What};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
 
@@ -21,6 +22,10 @@ const RECENT_MAX: usize = 4_000;
 
 /// Maximum number of records from before those that a new page gets. There are no messages among them.
 const PAST_MAX: usize = 8_000;
+
+/// The same two numbers for a saved story. They leave room for the records that have the same time as the first one.
+const SAVED_RECENT_MAX: usize = RECORDS_MAX - SAVED_PAST_MAX - 1_000;
+const SAVED_PAST_MAX: usize = 3 * PAST_MAX;
 
 /// Minimum time between two commits of a node in the records of the past, which new pages get without messages.
 const OLD_COMMITS_INTERVAL_US: u64 = 5_000_000;
@@ -72,17 +77,20 @@ impl Records {
         if !self.all.has_room_for(&record) {
             return;
         }
-        if self.belongs_to_past(&record) {
-            // `past` lacks most changes of state, so the present states of all nodes come first.
+        let (at_us, is_of_past) = (record.at_us, self.belongs_to_past(&record));
+        if is_of_past && !matches!(record.what, What::State(_)) {
+            self.past.add(record.clone());
+        }
+        self.all.take(record);
+        if is_of_past {
+            // `past` lacks most changes of state, so it gets the present states of all nodes.
             for node in &self.all.header.nodes {
                 if let Some(mut state) = self.all.state(node).cloned() {
                     state.patience_ms = None;
-                    self.past.look(record.at_us, state);
+                    self.past.look(at_us, state);
                 }
             }
-            self.past.take(record.clone());
         }
-        self.all.take(record);
     }
 
     /// Whether a page that connects much later gets this record, too.
@@ -107,27 +115,6 @@ impl Records {
             _ => true,
         }
     }
-
-    /// The lines of the past for a new page, and the position in `all` from which the page gets every line.
-    fn beginning(&self) -> (Vec<String>, u64) {
-        let place = self.all.place_for_new_reader(RECENT_MAX);
-        let recent_us = self.all.lines_from(place, 1).0.next().map_or(u64::MAX, time);
-        let omitted = self.past.place_for_new_reader(PAST_MAX);
-        let (past, _) = self.past.lines_from(omitted, PAST_MAX);
-        let mut past: Vec<String> = past.take_while(|line| time(line) < recent_us).map(str::to_owned).collect();
-        if let Some(first) = past.first().filter(|_| omitted > 0) {
-            let because = format!("a page gets only the newest {PAST_MAX} records of the past");
-            let missed = Record::new(time(first), What::Missed { count: omitted, because });
-            past.splice(0..0, missed.line().map(String::from));
-        }
-        (past, place)
-    }
-}
-
-/// The time of a line, which is its first field.
-fn time(line: &str) -> u64 {
-    let digits = line.trim_start_matches("{\"t\":");
-    digits.split(',').next().and_then(|digits| digits.parse().ok()).unwrap_or(0)
 }
 
 impl LiveStory {
@@ -163,8 +150,8 @@ impl LiveStory {
 
     /// The story so far.
     pub fn story(&self) -> Story {
-        let recorder = self.records().all.clone();
-        recorder.finish()
+        let records = self.records();
+        records.all.story_after(&records.past, SAVED_PAST_MAX, SAVED_RECENT_MAX).0
     }
 
     pub(super) fn has_node(&self, name: &str) -> bool {
@@ -205,8 +192,8 @@ impl LiveStory {
         if *next == 0 {
             text = format!("data: {}\n", serde_json::to_string(&records.all.header).expect("a header is plain data"));
             // All of this is one event. If the connection breaks before its end, the page requests it again.
-            let (past, place) = records.beginning();
-            past.iter().for_each(|line| text.push_str(&format!("data: {line}\n")));
+            let (story, place) = records.all.story_after(&records.past, PAST_MAX, RECENT_MAX);
+            story.lines().for_each(|line| text.push_str(&format!("data: {line}\n")));
             *next = place + 1;
         }
         let (lines, place) = records.all.lines_from(*next - 1, RECORDS_PER_EVENT);

@@ -91,7 +91,7 @@ function drawLogHeads(indexes, last, newest) {
 function drawLogRow(row, name, table) {
   const node = world.nodes[name];
   const end = lastIndex(node);
-  const isUnknown = story.live && !node.up && !node.runs.length;
+  const isUnknown = (story.from == "cluster" || (story.live && !node.up)) && !node.runs.length;
   const role = node.paused ? "paused" : node.role.replace("pre-candidate", "pre-vote");
   const status = isJoining(world, name) ? "joins" : node.up ? role : "down";
   row.className = node.up ? "" : "off";
@@ -106,7 +106,7 @@ function drawLogRow(row, name, table) {
   filled.forEach((index, i) => labelEntry(row.children[i + 1].firstChild, name, index));
 }
 
-const unknownLog = columns => html("td", { class: "unknown", colspan: columns }, "Its log is unknown until it runs.");
+const unknownLog = columns => html("td", { class: "unknown", colspan: columns }, "Its log at this time is unknown.");
 
 const canOpenEntry = (node, index) => story.entries && index >= node.first && index <= lastIndex(node);
 

@@ -125,7 +125,7 @@ const NOTE_MS = 3000;
 
 // Draws a line below the nodes: why a node refused a request.
 function drawNote() {
-  const hasReason = ({ position, record }) => now - position < NOTE_MS && record && reasonText(record);
+  const hasReason = ({ newest, record }) => now - newest < NOTE_MS && record && reasonText(record);
   const event = world.events.slice(-9).findLast(hasReason);
   const text = event ? noteText(event) : "";
   if (!changed("note", text + stageWidth + stageHeight)) return;

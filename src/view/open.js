@@ -13,6 +13,7 @@ let source; // the stream of the story that was opened last
 // What replaces the list of events: a question, whose `state` is the chosen answer or "open", or the parts of a card.
 let openQuestion = null;
 let openCard = null;
+let isHeldByCard = false; // whether a card has stopped the film at the present, so that it goes on afterwards
 
 const TABS_MAX = 4;
 const SILENCE_MAX_MS = 12000; // the server sends an event every five seconds at least
@@ -20,6 +21,7 @@ const LOADING = "Loading…";
 const NO_SERVER = "raftctl view does not answer. If it has ended, start it again and open the address that it prints.";
 
 const ignoredParts = []; // parts of the address that the page cannot use; it names them when it shows a story
+const warnings = []; // other sentences for that moment
 
 // The value of a part of the address, such as `#at=30`. Undefined if there is none, or if it is not valid.
 function addressPart(name, isValid) {
@@ -132,8 +134,8 @@ function showStory(shown, start = 0, runs = !prefersStill) {
   // Otherwise the stream of a running cluster would bring it back at the next change.
   if (!shown.live) source?.close();
   // When a node joins, the page opens the cluster again, and the card stays.
-  if (!shown.live || shown.key != story?.key) openCard = null;
-  openQuestion = null;
+  const isAgain = shown.live && shown.key == story?.key;
+  if (!isAgain) closeCards();
   notice = "";
   drawn = openCard ? { card: drawn.card } : {};
   story = shown;
@@ -149,7 +151,17 @@ function showStory(shown, start = 0, runs = !prefersStill) {
   layout();
   drawOverview();
   draw();
-  if (ignoredParts.length) notify(`The page cannot use ${joinNames(ignoredParts.splice(0))} in its address.`);
+  if (start.t != null && !isAgain) checkMoment(start.t);
+  if (ignoredParts.length) warnings.unshift(`The page cannot use ${joinNames(ignoredParts.splice(0))} in its address.`);
+  if (warnings.length) notify(warnings.splice(0).join(" "));
+}
+
+// Warns if the story does not have the moment that the address names. A film may run a little beyond its last record.
+function checkMoment(time) {
+  if (story.clock != "us") return;
+  const isEarly = story.records[0]?.is == "missed" && time < story.records[0].t;
+  if (!isEarly && time <= story.records.at(-1)?.t + LAG_MS_MAX * 1000) return;
+  warnings.push(`This story ${isEarly ? "begins after" : "ends before"} the moment in the address.`);
 }
 
 function startPosition(start) {
@@ -193,5 +205,5 @@ function drawStoryFrame() {
   document.body.classList.toggle("kept", !story.live && story.clock == "us");
   document.body.classList.toggle("dated", !!story.began);
   $("#foot").className = story.live ? "foot break" : "foot";
-  for (const name of ["save", "share"]) $(`#${name}`).href = `${name}?${storyQuery(story.id, story.without)}`;
+  $("#save").href = `save?${storyQuery(story.id, story.without)}`;
 }

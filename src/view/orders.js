@@ -22,9 +22,9 @@ function commandOf(order) {
   const isolate = `raftctl cluster isolate${setup.flags} ${node}`;
   switch (order.do) {
     case "write":
-      return `raftctl put${setup.flags} ${WRITTEN_KEY} …${node ? ` --node ${node}` : ""}`;
+      return `raftctl put${setup.flags} ${setup.key} …${node ? ` --node ${node}` : ""}`;
     case "read":
-      return `raftctl get ${WRITTEN_KEY}${setup.flags} --node ${node}`;
+      return `raftctl get${setup.flags} ${setup.key} --node ${node}`;
     case "fault":
     case "slow":
       return `raftctl cluster fault${setup.flags} ${node} ${FAULT_FLAGS[order.fault] ?? "…"}`;
@@ -55,6 +55,7 @@ async function carryOut(wanted) {
   goLive();
   action.result = await sendOrder(order);
   action.endedAt = performance.now();
+  noteAddress();
   outcome = { ...resultText(action.result), since: action.endedAt };
   draw();
 }

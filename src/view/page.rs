@@ -66,9 +66,9 @@ pub(super) fn policy_of(page: &str) -> String {
     )
 }
 
-/// The page with a story inside: one file that plays without a server.
-pub fn page_with(story: &Story, rules: &RulePages) -> String {
-    let setup = json!({"open": "shared", "without": "", "stories": [], "rules": rules});
+/// The page with a story inside: one file that plays without a server. It opens stopped at `at_us`, if that is given.
+pub fn page_with(story: &Story, rules: &RulePages, at_us: Option<u64>) -> String {
+    let setup = json!({"open": "shared", "without": "", "stories": [], "rules": rules, "at": at_us});
     with_content(&PAGE, "shared", &json!({"setup": setup, "story": story.to_string()}))
 }
 

@@ -12,26 +12,30 @@ function drawPlayButton() {
 }
 
 let addressTimer;
+let isAddressEdited = false;
 function noteAddress() {
+  if (story) $("#share").href = `share?${storyQuery(story.id, story.without)}&at=${shownMoment() ?? ""}`;
   clearTimeout(addressTimer);
   addressTimer = setTimeout(updateAddress, ADDRESS_DELAY_MS);
 }
 
-// While the film is stopped, the address of the page leads to the same moment. At the present it names none, so that
-// the page shows the present again when it is loaded again.
-function updateAddress() {
-  if (!story || setup.lesson || laboratory) return;
-  if (playing) {
-    if (atPresent && location.hash) history.replaceState(null, "", location.pathname + location.search);
-    return;
-  }
-  const { id, without } = story;
-  const moment = new URLSearchParams({
-    ...(id != setup.open && !shared && { story: id }),
-    ...(without.length && !shared && { without }),
-    at: Math.round(story.timeAt(now)),
-  });
-  history.replaceState(null, "", `#${moment}`);
+// The time at which another page shows the same. None if it is to play from the beginning, or to show the present.
+const shownMoment = () => (!playing || (story.live && !atPresent) ? Math.floor(story.timeAt(now)) : null);
+
+// The address leads to what the page shows.
+async function updateAddress() {
+  if (!story || (setup.lesson && !laboratory)) return;
+  const { id } = story;
+  const without = story.without.join();
+  const shown = {
+    story: id == setup.open ? null : id,
+    without: shared || without == (id == setup.open ? setup.without : "") ? null : without,
+    at: shownMoment(),
+    theme: theme && document.documentElement.dataset.theme,
+    ...(laboratory && (await laboratoryAddress())),
+  };
+  const parts = new URLSearchParams(Object.entries(shown).filter(([, value]) => value != null));
+  if (!isAddressEdited) history.replaceState(null, "", parts.size ? `#${parts}` : location.pathname + location.search);
 }
 
 let lastFrame = 0;
@@ -82,6 +86,7 @@ function stopPlaying() {
 function closeCards() {
   openCard = null;
   openQuestion = null;
+  isHeldByCard = false;
 }
 
 function seek(position) {
@@ -98,13 +103,13 @@ function seek(position) {
 // Goes to the next of these positions, or to the last one before `now`.
 function seekNeighbour(positions, isForward) {
   stopPlaying();
-  const next = () => positions.find(position => position > now + 2) ?? story.length;
-  const previous = () => positions.findLast(position => position < now - 2) ?? 0;
+  const next = () => positions.find(position => position > now) ?? story.length;
+  const previous = () => positions.findLast(position => position < now) ?? 0;
   seek(isForward ? next() : previous());
 }
 
 function seekEvent(isForward) {
-  const isAtEnd = isForward && story.live && !story.steps.some(position => position > now + 2);
+  const isAtEnd = isForward && story.live && !story.steps.some(position => position > now);
   if (laboratory && isAtEnd) return stepToNextEvent();
   seekNeighbour(story.steps, isForward);
 }
@@ -112,11 +117,7 @@ function seekEvent(isForward) {
 function seekChapter(isForward) {
   const wasPlaying = playing;
   // Shortly after the beginning of a chapter, the user means the one before it.
-  const chapters = isForward ? story.chapters : story.chapters.filter(position => position < now - 400);
-  seekNeighbour(
-    chapters.map(position => position + 1),
-    isForward,
-  );
+  seekNeighbour(isForward ? story.chapters : story.chapters.filter(position => position < now - 400), isForward);
   playing = wasPlaying;
   drawPlayButton();
 }

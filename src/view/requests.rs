@@ -259,7 +259,7 @@ async fn answer_with_stories(site: &Site, story_store: &StoryStore, request: Che
         "save" | "share" => {
             may_take_long.store(true, Ordering::Relaxed);
             let file = story_store.story(story, without).await.map(|story| match resource {
-                "share" => page_with(&story, story_store.rules()),
+                "share" => page_with(&story, story_store.rules(), parameter(head, "at").parse().ok()),
                 _ => story.to_string(),
             });
             // Sent as a download: if the browser opened it, scripts in it would run with the rights of this page.
@@ -269,7 +269,8 @@ async fn answer_with_stories(site: &Site, story_store: &StoryStore, request: Che
             // A log may be long, and its disk slow.
             may_take_long.store(true, Ordering::Relaxed);
             let index = parameter(head, "index").parse().unwrap_or(0);
-            answer_or_error("application/json", story_store.entry(story, &parameter(head, "node"), index).await)
+            let term = parameter(head, "term").parse().ok();
+            answer_or_error("application/json", story_store.entry(story, &parameter(head, "node"), index, term).await)
         }
         "lesson" => match story_store.lesson() {
             Some(lesson) => {

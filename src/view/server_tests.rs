@@ -54,7 +54,7 @@ fn live_site(has_controls: bool) -> (Site, Arc<LiveStory>) {
     );
     let mut header = Header::new("demo", "cluster", "us");
     header.nodes = vec!["n1".into(), "n2".into()];
-    let controls = has_controls.then(|| Controls::new(program, "demo", " --cluster demo"));
+    let controls = has_controls.then(|| Controls::new(program, "demo", " --cluster demo").without_user_data());
     let live = Arc::new(LiveStory::new(header, controls, false));
     (serve(Source { live: Some(Arc::clone(&live)), ..source("demo") }), live)
 }
@@ -381,7 +381,7 @@ fn a_button_runs_the_command_that_it_shows_and_nothing_else() {
             "put city Rome --node n2",
             r#","value":"Rome""#,
         ),
-        (r#"{"do":"read","node":"n2"}"#, "get city --cluster demo --node n2", "get city --node n2", ""),
+        (r#"{"do":"read","node":"n2"}"#, "get --cluster demo city --node n2", "get city --node n2", ""),
         (
             r#"{"do":"split","nodes":["n1"],"from":["n2"]}"#,
             "cluster isolate --cluster demo n1 --from n2",
@@ -400,7 +400,7 @@ fn a_button_runs_the_command_that_it_shows_and_nothing_else() {
         let expected = format!(r#"{{"command":"raftctl {shown}","ok":false,"says":"demo: {run}"{value}}}"#);
         assert_eq!((status, done), (200, expected));
     }
-    let read = r#"{"command":"raftctl get city --cluster demo --node n1","ok":true,"says":"","value":"Oslo"}"#;
+    let read = r#"{"command":"raftctl get --cluster demo city --node n1","ok":true,"says":"","value":"Oslo"}"#;
     assert_eq!(site.act(r#"{"do":"read","node":"n1"}"#).2, read);
     for wrong in [
         r#"{"do":"kill","node":"n3"}"#,
@@ -488,6 +488,7 @@ fn an_entry_is_read_from_the_log_by_the_command_that_is_shown() {
     assert_eq!(ask("story=first&node=n1&index=3"), (200, entry));
     for (query, why) in [
         ("story=first&node=n1&index=4", "The log of n1 does not have entry 4 any more."),
+        ("story=first&node=n1&index=3&term=1", "The log of n1 does not have entry 3 of term 1 any more."),
         ("story=first&node=n1&index=9", "damaged data in x"),
         ("story=first&node=n2&index=3", "The log of \"n2\" is not here."),
         ("story=figure_8&node=n1&index=3", "The entries of this story are not here."),
@@ -563,6 +564,18 @@ fn a_page_that_connects_late_gets_every_event_so_far() {
     let events = site.follow_up_to_now();
     assert_eq!((events.matches("was killed").count(), events.matches("was started").count()), (1, 1));
     assert!((1_000..4_100).contains(&events.matches("Heartbeat").count()), "only the newest messages are sent");
+}
+
+#[test]
+fn a_shared_page_has_the_events_of_a_story_that_has_outgrown_its_limit() {
+    let (_, live) = live_site(true);
+    live.add(vec![Record::new(0, What::State(State::down("n2".into())))]);
+    live.add(vec![Record::new(1, What::fault(Some("n1"), "kill", "was killed".into()))]);
+    let arrival = |at_us| Record::new(at_us as u64, What::Got { node: "n2".into(), m: String::new() });
+    live.add((2..raftctl_story::RECORDS_MAX + 2).map(arrival).collect());
+    let story = live.story();
+    assert_eq!(story.lines().filter(|line| line.contains("was killed")).count(), 1);
+    assert!((170_000..raftctl_story::RECORDS_MAX).contains(&story.lines().len()), "{}", story.lines().len());
 }
 
 #[test]

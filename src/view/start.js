@@ -25,7 +25,7 @@ const fetchSetup = () => sendRequest("stories").then(answer => answer.json());
 // The browser does not load a page again when the user edits only the end of its address.
 addEventListener("hashchange", ({ newURL }) => {
   // `updateAddress` must not overwrite the edit, and may have done so already.
-  clearTimeout(addressTimer);
+  isAddressEdited = true;
   history.replaceState(null, "", newURL);
   location.reload();
 });
@@ -39,9 +39,9 @@ function openAddress() {
   const canBreak = rule => !rule || rule == own || (listed(id ?? setup.open)?.simulated && isRule(rule));
   // A saved film plays as it was saved; older ones wrote their rule into the address.
   const without = shared ? "" : addressPart("without", canBreak);
-  const at = addressPart("at", time => /^\d{1,16}(\.\d+)?$/.test(time));
+  const at = addressPart("at", time => /^\d{1,16}(\.\d+)?$/.test(time)) ?? setup.at;
   const play = addressPart("play", value => value == "0" || value == "1");
-  openStory(id ?? setup.open, without ?? own, at ? { t: +at } : 0, !prefersStill && play != "0" && !at);
+  openStory(id ?? setup.open, without ?? own, at == null ? 0 : { t: +at }, !prefersStill && play != "0" && at == null);
   const number = addressPart("lesson", value => /^\d+$/.test(value) && laboratory?.lessons[value - 1]);
   if (number) takeLesson(+number).catch(showError);
 }

@@ -83,6 +83,8 @@ struct Setup<'a> {
     controls: bool,
     /// `Controls::flags`
     flags: &'a str,
+    /// `Controls::key`
+    key: &'a str,
     /// `LiveStory::is_fresh`
     fresh: bool,
     /// Whether a lesson stands beside the story.
@@ -151,6 +153,7 @@ impl StoryStore {
         let live = self.first.live.as_ref();
         let controls = live.and_then(|live| live.controls.as_ref());
         let (flags, fresh) = (controls.map_or("", |controls| &controls.flags), live.is_some_and(|live| live.is_fresh));
+        let key = controls.map_or("", |controls| controls.key);
         let controls = controls.is_some();
         let setup = Setup {
             open: FIRST,
@@ -159,6 +162,7 @@ impl StoryStore {
             rules: &self.rules,
             controls,
             flags,
+            key,
             fresh,
             lesson: self.lesson.is_some(),
         };
@@ -244,13 +248,13 @@ impl StoryStore {
     ///
     /// # Errors
     /// Why they cannot be read, as a sentence.
-    pub(super) async fn entry(&self, id: &str, node: &str, index: u64) -> Result<Vec<u8>, String> {
+    pub(super) async fn entry(&self, id: &str, node: &str, index: u64, term: Option<u64>) -> Result<Vec<u8>, String> {
         let source = self.source(id).ok_or("There is no such story.")?;
         let entries = source.entries.ok_or("The entries of this story are not here.")?;
         if source.live.is_some_and(|live| !live.has_node(node)) {
             return Err(format!("There is no node called {node:?}."));
         }
-        entries.entry(&self.program, node, index).await
+        entries.entry(&self.program, node, index, term).await
     }
 
     fn source(&self, id: &str) -> Option<Source> {

@@ -3,9 +3,8 @@
 
 const HEADLINE_EVENTS = /^(truncated|snapshot-installed|removed|stopped|recovery|entries-lost|transfer-started)/;
 const EVENTS_KEPT = 60;
-
-// Fields of a node whose links and disk are neither slow nor lossy.
-const HEALTHY = { slow: [], late_ms: 0, loss_per_million: 0, disk_ms: 0 };
+const EVENTS_MERGED = 8; // only the newest items take further events
+const TOGETHER_US = 250000; // longest time between the events of several nodes that share an item
 
 // Whether the picture has this node. A removed one vanishes when it has ended.
 const isShown = node => node.known && !(node.removed && !node.up);
@@ -51,7 +50,10 @@ function emptyNode() {
     up: false,
     cut: [],
     deaf: [],
-    ...HEALTHY,
+    slow: [],
+    late_ms: 0,
+    loss_per_million: 0,
+    disk_ms: 0,
     patience_ms: 0,
   };
   return {
@@ -70,7 +72,7 @@ function emptyNode() {
 // The world before the first record. It has the first states already, so that nodes are visible beside an introduction.
 function firstWorld(story) {
   const world = emptyWorld(story);
-  // The first events of a cluster are older than its first states.
+  // The first events of a cluster may be older than its first states.
   if (story.from == "cluster") return world;
   const first = story.records.findIndex(record => record.is == "state");
   for (const record of story.records.slice(first)) {
@@ -125,8 +127,8 @@ function applyArrival(story, world, record) {
 
 function applyEvent(story, world, record) {
   const node = world.nodes[record.n];
-  // A paused node does nothing, so this one was resumed.
-  if (node.paused && !story.live) {
+  // A paused node does nothing, so this one was resumed. The story of a cluster has a record for that.
+  if (node.paused && !story.live && story.from != "cluster") {
     node.paused = false;
     if (world.headline?.node == record.n) world.headline = null;
   }
@@ -139,7 +141,7 @@ function applyEvent(story, world, record) {
   if (text) setHeadline(world, record, text);
   const isPromise = record.what == "vote-granted" && eventFields(record).pre;
   if (UNLISTED_EVENTS.test(record.what) || isPromise || isRepeatedConfiguration(story, node, record)) return;
-  addEvent(world, { position: record.position, node: record.n, text: record.says, rule: record.rule, record });
+  addEvent(story, world, record, { text: record.says, rule: record.rule, record });
 }
 
 function applyWitness(world, record) {
@@ -232,9 +234,7 @@ function applyFault(story, world, record) {
   // A real node needs a moment to start.
   if (story.live && record.what == "start") world.headline = null;
   else setHeadline(world, record, sentenceAbout(record));
-  addEvent(world, {
-    position: record.position,
-    node: record.n || "",
+  addEvent(story, world, record, {
     text: record.n ? record.says : recordSentence(record),
     isFault: BREAKING_FAULTS.test(record.what),
     command: record.command,
@@ -251,20 +251,11 @@ function breakNode(story, world, record) {
   const hasMajority = known.filter(name => world.nodes[name].up).length * 2 > known.length;
   // While nodes start for the first time, there is no majority to lose.
   if (isEnded && !hasMajority) world.majorityLost ??= record.position;
-
-  const { links, late, loss, "slow-disk": slowDisk } = record.event ?? {};
-  if (late) Object.assign(node, { slow: late.peers, late_ms: late.ms });
-  if (loss) Object.assign(node, { slow: loss.peers, loss_per_million: loss.per_million });
-  if (slowDisk) node.disk_ms = slowDisk.ms;
-  if (record.what == "full-speed") Object.assign(node, HEALTHY);
-  if (links) Object.assign(node, { cut: links.to ?? [], deaf: links.from ?? [] });
-  else if (record.what == "isolate" && !node.cut.length) node.cut = story.nodes.filter(name => name != record.n);
+  if (record.what == "isolate" && !node.cut.length) node.cut = story.nodes.filter(name => name != record.n);
 }
 
 function applyDifference(story, world, record) {
-  addEvent(world, {
-    position: record.position,
-    node: record.n || "",
+  addEvent(story, world, record, {
     text: `${record.n ? "breaks" : "The nodes break"} the rule: ${record.says}`,
     rule: record.rule.split("-")[0],
     isBad: true,
@@ -275,11 +266,11 @@ function applyDifference(story, world, record) {
 function applyViolation(story, world, record) {
   world.broken = record;
   const [rule] = record.rule.split(" ");
-  addPlainEvent(world, record, violationText(story, record), { rule, isBad: true });
+  addEvent(story, world, record, { text: violationText(story, record), rule, isBad: true });
 }
 
 function applyText(story, world, record) {
-  if (!record.begin) addPlainEvent(world, record, record.text, { isProse: true });
+  if (!record.begin) addEvent(story, world, record, { text: record.text, isProse: true });
 }
 
 // Tracks what was committed in earlier terms, which a new leader must have, and in the newest one.
@@ -303,36 +294,45 @@ function applyGap(story, world, record) {
   const last = world.events.at(-1);
   const count = record.count + (last?.missed ?? 0);
   if (last?.missed) world.events.pop();
-  addPlainEvent(world, record, `${count.toLocaleString("en")} earlier records are not here`, { missed: count });
+  addEvent(story, world, record, { text: `${count.toLocaleString("en")} earlier records are not here`, missed: count });
 }
 
-// Adds an item that is about no node.
-function addPlainEvent(world, record, text, more = {}) {
-  addEvent(world, { position: record.position, node: "", text, ...more });
-}
+// The time of a record. One that was reported late stands after later ones.
+const happenedAt = ({ t, late_us = 0 }) => t - late_us;
 
-// Adds an item to the list of events. Nodes with the same event share one, and so do many writes in a row.
-function addEvent(world, event) {
-  const same = event.node && world.events.slice(-5).find(other => other.node && areAlike(other, event));
+// Adds an item to the list of events, unless an earlier one can stand for it. Many writes in a row share one.
+function addEvent(story, world, record, fields) {
+  const { n: node = "", position } = record;
+  const event = { node, also: [], count: 1, time: happenedAt(record), position, newest: position, ...fields };
+  const same = node && itemFor(story, world.events, event);
   const last = world.events.at(-1);
-  if (same) shareEvent(world, same, event);
+  if (same) shareEvent(same, event);
   else if (continuesWrites(last, event)) {
-    if (committedUpTo(event) > committedUpTo(last)) Object.assign(last, { also: [], ...event });
-  } else world.events.push({ also: [], ...event });
+    if (committedUpTo(event) > committedUpTo(last)) Object.assign(last, event);
+  } else world.events.push(event);
   if (world.events.length > EVENTS_KEPT) world.events.shift();
 }
 
 const withoutDuration = text => text.replace(/ \(\d+ ms\)/, "");
-const areAlike = (one, other) => withoutDuration(one.text) == withoutDuration(other.text);
 
-function shareEvent(world, same, event) {
-  if (same.node != event.node && !same.also.includes(event.node)) {
-    same.also.push(event.node);
-    same.text = withoutDuration(same.text);
+// The item in which other nodes have done the same at the same time, or in which this node has last done the same.
+// No event moves before a fault, a text, or another event of its node.
+function itemFor(story, items, event) {
+  for (const item of items.slice(-EVENTS_MERGED).reverse()) {
+    const isAlike = item.node && withoutDuration(item.text) == withoutDuration(event.text);
+    if (item.node == event.node || item.also.includes(event.node)) {
+      return isAlike && event.record && !item.also.length ? item : null;
+    }
+    const isTogether = story.clock != "us" || Math.abs(event.time - item.time) <= TOGETHER_US;
+    if (isAlike && isTogether && item.count == 1) return item;
+    if (!item.record) return null;
   }
-  same.position = event.position;
-  const [moved] = world.events.splice(world.events.indexOf(same), 1);
-  world.events.push(moved);
+}
+
+function shareEvent(item, { node, position }) {
+  if (item.node == node) item.count++;
+  else Object.assign(item, { also: [...item.also, node], position });
+  Object.assign(item, { text: withoutDuration(item.text), newest: position });
 }
 
 const committedUpTo = event => event?.record?.what == "commit-advanced" && eventFields(event.record).to?.index;

@@ -76,6 +76,11 @@ impl Times {
         let since = jiff::SignedDuration::from_micros(i64::try_from(at_us).unwrap_or(i64::MAX));
         self.boot.checked_add(since).unwrap_or(jiff::Timestamp::MAX)
     }
+
+    /// The inverse of `of`; none for a time before the boot.
+    pub(crate) fn since_boot_us(&self, time: jiff::Timestamp) -> Option<u64> {
+        u64::try_from(time.duration_since(self.boot).as_micros()).ok()
+    }
 }
 
 /// The records of the selected cluster, from now on and from the past.

@@ -11,10 +11,12 @@ use serde_json::{Value, json};
 use crate::common::{Home, has_program, raftctl, wait_until};
 
 mod address;
+mod agreement;
 mod browser;
 mod laboratory;
 mod lesson;
 mod page;
+mod past;
 mod tour;
 
 use browser::Browser;

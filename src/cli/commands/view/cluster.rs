@@ -1,11 +1,12 @@
-//! `raftctl view` without an argument: shows a running cluster, with buttons that break its nodes. If no cluster runs,
-//! the command starts three nodes, and removes them at its end.
+//! `raftctl view` for a cluster: shows a running one with buttons that break its nodes, and a stopped one from its logs.
+//! If the user names none and none runs, the command starts three nodes, and removes them at its end.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use raftctl_client::story::{Closeness, since_boot_us};
+use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::Source as Spec;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
@@ -13,26 +14,25 @@ use raftctl_raft::ClusterId;
 use raftctl_simulator::sim::RunOptions;
 use raftctl_story::{Header, Record, What};
 use raftctl_transport::identity::Identity;
-use raftctl_view::{Controls, EntrySource, LiveStory, Source, StatusRequest, StoryStore};
+use raftctl_view::{Controls, LiveStory, Source, StatusRequest, StoryStore};
 use tokio::sync::mpsc;
 
-use super::{Args, keep, program, rules, serve};
+use super::past::Past;
+use super::{Args, entries, keep, program, rules, serve, show, source};
 use crate::Context;
+use crate::connection::events;
 use crate::connection::live::{LiveRecords, Standing, Times};
 use crate::connection::remote;
 use crate::connection::remote::block_on;
 use crate::connection::status_report as status;
 use crate::local::clusters::temporary::{LESSON_WORD, TemporaryCluster};
 use crate::processes::interrupt::Interrupt;
-use crate::targets::selection::{self, How};
+use crate::targets::selection::{self, How, LocalCluster, Target};
 use crate::targets::worlds::warn_of_ignored;
 use crate::terminal::lines::Missing;
 
 /// First word in the name of a cluster that this command starts.
 const TEMPORARY_WORD: &str = "view";
-
-/// Maximum number of events from before the start of this command that the page shows.
-const PAST_EVENTS: usize = 12;
 
 /// Time limit for the nodes to report past events.
 const PAST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -52,11 +52,17 @@ pub(super) fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> 
         return Err(Failure::new(Code::InvalidStory, "real nodes follow every rule")
             .fix(("use --break with a seed or a story: ", raftctl("view").with("figure_8 --break R47"))));
     }
-    let interrupt = Interrupt::listen()?;
-    if is_running(context)? {
+    if let Some(target) = target(context, arguments)? {
         warn_of_ignored(context, &options);
-        return block_on(watch(context, arguments, false, interrupt));
+        return match target.cluster.filter(|cluster| !selection::is_running(cluster)) {
+            Some(stopped) => show_stopped(context, arguments, &stopped),
+            None => {
+                let interrupt = Interrupt::listen()?;
+                block_on(watch(context, arguments, false, interrupt))
+            }
+        };
     }
+    let interrupt = Interrupt::listen()?;
     warn_of_ignored(context, &RunOptions { nodes: None, ..options });
     if let Some(name) = running_lesson(context)? {
         context.printer.note(format_args!("to show the lesson in progress: raftctl view --cluster {name}"));
@@ -80,41 +86,72 @@ fn running_lesson(context: &Context) -> Result<Option<String>, Failure> {
     Ok(clusters.into_iter().find(|one| is_lesson(&one.name) && selection::is_running(one)).map(|one| one.name))
 }
 
-/// Whether there is a running cluster to show. Returns false only if the user has named none and no cluster runs on
-/// this machine.
+/// The cluster to show; none if the user wants to watch, has named no cluster, and none runs on this machine.
 ///
 /// # Errors
-/// The cluster that the user has named does not run, or several clusters run and the user has named none.
-fn is_running(context: &Context) -> Result<bool, Failure> {
+/// The cluster that the user has named does not exist, or there are several and the user has named none.
+fn target(context: &Context, arguments: &Args) -> Result<Option<Target>, Failure> {
+    if arguments.save.is_some() {
+        return selection::target(context).map(Some);
+    }
     let target = match selection::target(context) {
         Ok(target) => target,
         Err(failure) => {
             let clusters = selection::permanent_clusters(&selection::home(&context.environment)?).unwrap_or_default();
             let is_idle = !clusters.iter().any(selection::is_running);
             return if is_idle && matches!(failure.code, Code::AmbiguousCluster | Code::NoCluster) {
-                Ok(false)
+                Ok(None)
             } else {
                 Err(failure)
             };
         }
     };
-    match &target.cluster {
-        Some(cluster) if !selection::is_running(cluster) => match target.how {
-            How::OnlyOne | How::OnlyRunning => Ok(false),
-            How::Flag | How::Environment | How::Used => {
-                Err(Failure::new(Code::NodeDown, format!("{} is down", cluster.name))
-                    .cause("a stopped cluster cannot be shown")
-                    .fix(raftctl("cluster start")))
-            }
-        },
-        _ => Ok(true),
+    match (&target.cluster, target.how) {
+        (Some(cluster), How::OnlyOne | How::OnlyRunning) if !selection::is_running(cluster) => {
+            context.printer.note(format_args!("to show the stopped cluster: raftctl view {}", cluster.name));
+            Ok(None)
+        }
+        _ => Ok(Some(target)),
     }
 }
 
-/// Serves the page until an interrupt, and sends it all events. `is_fresh`: this command has started the cluster.
+fn show_stopped(context: &Context, arguments: &Args, cluster: &LocalCluster) -> Result<Exit, Failure> {
+    if arguments.record.is_some() {
+        return Err(Failure::new(Code::NodeDown, format!("{} is down", cluster.name))
+            .cause("--record needs running nodes")
+            .fix((raftctl("cluster start"), ", or use --save for what the nodes have logged")));
+    }
+    let (story, entries) = source::from_logs(&cluster.directory, &quoted_path(&cluster.directory))?;
+    context.printer.note(format_args!("{} is down: showing what its nodes have logged", cluster.name));
+    show(context, arguments, (story, None, entries))
+}
+
+/// The header of a running cluster's story.
+async fn header(context: &Context, title: &str, live: &LiveRecords, began_us: u64) -> Header {
+    let mut header = Header::new(title, "cluster", "us");
+    header.began = Some(format!("{:.6}", Times::new().of(began_us)));
+    header.nodes = live.nodes();
+    // Only two voters use a witness.
+    if header.nodes.len() == 2 {
+        header.witness = status::view_now(context, STATUS_TIMEOUT).await.is_ok_and(|report| report.witness.is_some());
+    }
+    header
+}
+
+/// The buttons for a local cluster. `flags` select it in the commands that the page shows.
+fn controls(cluster: &LocalCluster, flags: &str) -> Result<Controls, Failure> {
+    let controls = Controls::new(program()?, &cluster.name, flags);
+    Ok(match selection::temporary_word(&cluster.name) {
+        Some(TEMPORARY_WORD | LESSON_WORD) => controls.without_user_data(),
+        _ => controls,
+    })
+}
+
+/// Serves the page until an interrupt, and sends it all events; with `--save`, saves the events so far instead.
+/// `is_fresh`: this command has started the cluster.
 async fn watch(context: &Context, arguments: &Args, is_fresh: bool, interrupt: Interrupt) -> Result<Exit, Failure> {
     let target = selection::target(context)?;
-    let opened_us = since_boot_us();
+    let mut past = Past::logged(context, target.cluster.as_ref());
     let mut live = LiveRecords::open(context, None, Closeness::Details).await?;
     let title = match target.name {
         Some(name) if selection::temporary_word(&name) == Some(LESSON_WORD) => "A lesson".to_owned(),
@@ -122,32 +159,31 @@ async fn watch(context: &Context, arguments: &Args, is_fresh: bool, interrupt: I
         _ => "A new cluster".to_owned(),
     };
     let mut cluster_id = cluster_id(context);
-    let (past, began_us) = past(&mut live, opened_us).await;
-    let mut header = Header::new(&title, "cluster", "us");
-    header.began = Some(format!("{:.6}", Times::new().of(began_us)));
-    header.nodes = live.nodes();
-    // Only two voters use a witness.
-    if header.nodes.len() == 2 {
-        header.witness = status::view_now(context, STATUS_TIMEOUT).await.is_ok_and(|report| report.witness.is_some());
-    }
+    let reported = match arguments.save {
+        Some(_) => events::past(context, &mut live, false).await?,
+        None => live.past(PAST_TIMEOUT).await,
+    };
+    let records = past.joined(reported, &live);
+    let began_us = records.first().map_or_else(since_boot_us, |record| record.at_us);
     let flags = match context.printer.lines().missing(&raftctl("cluster kill")) {
         Some(Missing::Flags(flags)) => format!(" {flags}"),
         _ => String::new(),
     };
-    let controls = match target.cluster.as_ref().filter(|_| !arguments.read_only) {
-        None => None,
-        Some(cluster) => Some(Controls::new(program()?, &cluster.name, &flags)),
-    };
-    let entries = target.cluster.map(|cluster| EntrySource::Cluster { name: cluster.name, flags });
+    let with_buttons = target.cluster.as_ref().filter(|_| !arguments.read_only);
+    let controls = with_buttons.map(|cluster| controls(cluster, &flags)).transpose()?;
+    let entries = target.cluster.map(|cluster| entries::of_cluster(cluster, flags));
     let is_fresh = is_fresh && controls.is_some();
-    let mut story = LiveStory::new(header, controls, is_fresh);
+    let mut story = LiveStory::new(header(context, &title, &live, began_us).await, controls, is_fresh);
     let status_requests = story.status_requests();
     let story = Arc::new(story);
     let since_beginning = move |record: Record| {
         let at_us = record.at_us.saturating_sub(began_us);
         record.at(at_us)
     };
-    story.add(past.into_iter().map(since_beginning).collect());
+    story.add(records.into_iter().map(since_beginning).collect());
+    if let Some(path) = &arguments.save {
+        return keep(context, path, &story.story());
+    }
     let first = Source { title: title.clone(), story: None, command: None, live: Some(Arc::clone(&story)), entries };
     let send_records = async {
         let (mut old_nodes, mut round) = (BTreeSet::new(), 0_u32);
@@ -158,7 +194,8 @@ async fn watch(context: &Context, arguments: &Args, is_fresh: bool, interrupt: I
             {
                 live = replacement;
             }
-            let mut records: Vec<Record> = live.next().await.into_iter().map(since_beginning).collect();
+            let records = live.next().await.into_iter().filter(|record| !past.has(record));
+            let mut records: Vec<Record> = records.map(since_beginning).collect();
             for (node, _) in live.standing().iter().filter(|(_, standing)| **standing == Standing::TooOld) {
                 if old_nodes.insert(node.clone()) {
                     let says = "runs an older version, which reports only its progress".to_owned();
@@ -195,17 +232,6 @@ async fn replacement(context: &Context, live: &LiveRecords, id: &mut Option<Clus
     let live = LiveRecords::open(context, None, Closeness::Details).await.ok()?;
     *id = Some(new_id);
     Some(live)
-}
-
-/// The first records for the page, and the time of the earliest: the newest events from before `opened_us`, and all
-/// later ones.
-async fn past(live: &mut LiveRecords, opened_us: u64) -> (Vec<Record>, u64) {
-    let mut past = live.past(PAST_TIMEOUT).await;
-    let older = past.iter().filter(|record| record.at_us < opened_us).count();
-    past.drain(..older.saturating_sub(PAST_EVENTS));
-    past.extend(live.paused());
-    let began_us = past.first().map_or(opened_us, |record| record.at_us);
-    (past, began_us)
 }
 
 /// Answers the page's requests for the status of the nodes.

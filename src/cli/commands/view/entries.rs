@@ -1,12 +1,15 @@
 //! Finds the Raft logs of nodes whose text logs are shown: in a bundle that was created with `--with-log`, or in the
-//! directories of a cluster.
+//! directories of a cluster. Also finds the segments of a running node.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use raftctl_cluster::local::LocalCluster;
 use raftctl_inspect::bundle;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::stat::stat;
+use raftctl_storage::layout;
 use raftctl_story::State;
+use raftctl_view::EntrySource;
 
 /// Maximum number of terms in the state of a log; older ones are left out.
 const TERMS_MAX: usize = 100;
@@ -25,6 +28,22 @@ pub(super) fn find_logs(path: &Path, nodes: &[String]) -> Vec<(String, Source)> 
         }
     };
     nodes.iter().filter_map(|node| Some((node.clone(), log(node)?))).collect()
+}
+
+/// The entries of a running cluster. `flags` select it in the commands that the page shows.
+pub(super) fn of_cluster(LocalCluster { name, directory }: LocalCluster, flags: String) -> EntrySource {
+    EntrySource::Cluster { name, flags, directory, segments }
+}
+
+/// The segments of a cluster's node that begin at `index` or before it, the newest first.
+fn segments(cluster: &Path, node: &str, index: u64) -> Vec<PathBuf> {
+    let node = LocalCluster { name: String::new(), directory: cluster.to_owned() }.node(node);
+    // `raftctl log show` has just read this directory, and has reported any error.
+    let files = std::fs::read_dir(layout::log_dir(&layout::data_dir(&node.directory))).into_iter().flatten().flatten();
+    let named = files.filter_map(|file| Some((layout::parse_segment_name(file.file_name().to_str()?)?, file.path())));
+    let mut found: Vec<_> = named.filter(|((_, first), _)| first.0 <= index).collect();
+    found.sort();
+    found.into_iter().rev().map(|(_, path)| path).collect()
 }
 
 /// The state of a node as its Raft log shows it; none if the log cannot be read.

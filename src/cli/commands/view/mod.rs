@@ -1,4 +1,4 @@
-//! `raftctl view`: shows a running cluster in a browser. `raftctl view WHAT` shows a story from a seed, a script, a
+//! `raftctl view`: shows a cluster in a browser. `raftctl view WHAT` also shows a story from a seed, a script, a
 //! recording, or one of the scripts in this binary.
 
 mod cluster;
@@ -7,6 +7,7 @@ mod entries;
 mod headlines;
 mod laboratory;
 mod lesson;
+mod past;
 mod source;
 
 use std::ffi::OsString;
@@ -40,7 +41,7 @@ The page shows the nodes, their messages and their logs, forwards and backwards,
 Raft. It is served on loopback only, until Ctrl-C.
 
 Without an argument it shows the running cluster, and has buttons to kill, pause and isolate its nodes. If none is
-running on this machine, three nodes are started for it, and removed at the end.
+running on this machine, three nodes are started for it, and removed at the end. A stopped cluster is shown by its name.
 
 Examples:
   raftctl view                              break a running cluster, and watch it recover
@@ -56,8 +57,8 @@ Examples:
   raftctl view --laboratory raft.html       send this page to a class: nobody has to install anything
   raftctl view story.story --no-open")]
 pub struct Args {
-    /// Name of a shipped story, seed, .script or .story file, support bundle, directory of logs, or - for stdin
-    /// [default: a running cluster]
+    /// Name of a cluster or a shipped story, seed, .script or .story file, support bundle, directory of logs, or - for
+    /// stdin [default: a running cluster]
     #[arg(value_name = "NAME|SEED|FILE", value_hint = clap::ValueHint::FilePath, add = ArgValueCandidates::new(names))]
     pub what: Option<OsString>,
 
@@ -78,7 +79,7 @@ pub struct Args {
     pub no_open: bool,
 
     /// Save the story in this file instead of showing it; - prints it
-    #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath, requires = "what")]
+    #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     pub save: Option<PathBuf>,
 
     /// Open the laboratory (simulated nodes, lessons and riddles), or save it in FILE as a page that needs no raftctl
@@ -106,8 +107,8 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     if arguments.simulator {
         return laboratory::simulate(context);
     }
-    let save = arguments.save.as_deref();
-    let file = save.or(arguments.record.as_deref()).or(arguments.laboratory.as_ref().and_then(Option::as_deref));
+    let file = arguments.save.as_deref().or(arguments.record.as_deref());
+    let file = file.or(arguments.laboratory.as_ref().and_then(Option::as_deref));
     if let Some(path) = file.filter(|path| *path != Path::new("-")) {
         check_output_file(path, arguments.force)?;
     }
@@ -117,8 +118,15 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         None => {}
     }
     let Some(what) = &arguments.what else { return cluster::run(context, arguments) };
-    let (story, command, entries) = source::open(context, what, arguments)?;
-    if let Some(path) = save {
+    match source::cluster_named(context, what)? {
+        Some(name) => cluster::run(&context.with(context.global.for_cluster(name, &context.environment)), arguments),
+        None => show(context, arguments, source::open(context, what, arguments)?),
+    }
+}
+
+/// Serves or saves a story that is complete.
+fn show(context: &Context, arguments: &Args, (story, command, entries): source::OpenedStory) -> Result<Exit, Failure> {
+    if let Some(path) = &arguments.save {
         return keep(context, path, &story);
     }
     let title = story.header.title.clone();
@@ -138,7 +146,7 @@ fn keep(context: &Context, path: &Path, story: &Story) -> Result<Exit, Failure> 
         return Ok(Exit::Done);
     }
     if path.extension().is_some_and(|ending| ending == "html") {
-        files::write_open_file(path, page_with(story, &rules()).as_bytes())?;
+        files::write_open_file(path, page_with(story, &rules(), None).as_bytes())?;
         context.printer.note(format_args!("saved as a page, which plays in any browser: {}", path.display()));
         return Ok(Exit::Done);
     }

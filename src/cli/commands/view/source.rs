@@ -9,6 +9,7 @@ use std::path::Path;
 
 use raftctl_cluster::atomic_file::Temporary;
 use raftctl_cluster::private_file;
+use raftctl_cluster::spec::is_name;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::{bundle, node_logs};
@@ -24,11 +25,12 @@ use super::{Args, entries};
 use crate::Context;
 use crate::base::files;
 use crate::connection::logged_events::{compressed_warning, document_time, logs_failure};
+use crate::targets::selection;
 use crate::targets::worlds::{guarded, script_failure, warn_of_ignored, world_arguments};
 use crate::text::hints;
 
 /// A story, the command that produces it again, and the place of its log entries.
-type OpenedStory = (Story, Option<StoryCommand>, Option<EntrySource>);
+pub(super) type OpenedStory = (Story, Option<StoryCommand>, Option<EntrySource>);
 
 /// Opens the story that the arguments name.
 pub(super) fn open(context: &Context, what: &OsStr, arguments: &Args) -> Result<OpenedStory, Failure> {
@@ -44,6 +46,9 @@ pub(super) fn open(context: &Context, what: &OsStr, arguments: &Args) -> Result<
     let is_path = word.contains(['/', '.']) || word == "-";
     if !is_path {
         let script = library::find(&word).map_err(|similar| not_found(&word, &similar))?;
+        if !script.is_called(&word) {
+            context.printer.note(format_args!("no cluster or story is called `{word}`; showing {}", script.name));
+        }
         let story = from_script(&word, script.text, options.rules, &format!("raftctl view {}", script.name))?;
         return Ok((story, command(vec![script.name.into()], Vec::new()), None));
     }
@@ -84,6 +89,19 @@ pub(super) fn open(context: &Context, what: &OsStr, arguments: &Args) -> Result<
     Ok((story, command(vec!["-".into()], text.into_bytes()), None))
 }
 
+/// The name of a local cluster or a context, if `what` is one. Seeds and the names of stories, which have underscores,
+/// keep their meaning.
+pub(super) fn cluster_named<'a>(context: &Context, what: &'a OsStr) -> Result<Option<&'a str>, Failure> {
+    let Some(name) = what.to_str().filter(|word| is_name(word) && word.parse::<u64>().is_err() && *word != "-") else {
+        return Ok(None);
+    };
+    match selection::selectable(&context.environment, name) {
+        Ok(_) => Ok(Some(name)),
+        Err(failure) if matches!(failure.code, Code::UnknownCluster | Code::InvalidName) => Ok(None),
+        Err(failure) => Err(failure),
+    }
+}
+
 fn from_seed(seed: u64, options: &RunOptions) -> Result<Story, Failure> {
     let (mut story, _) = guarded(seed, options, || record_seed(seed, options)).map_err(|what| {
         Failure::new(Code::InvariantViolated, format!("seed {seed} violates an assertion")).cause(what)
@@ -101,7 +119,7 @@ fn from_script(name: &str, text: &str, rules: Rules, command: &str) -> Result<St
 }
 
 /// The story in the text logs of nodes, and the place of their Raft logs if these are in the same directory or bundle.
-fn from_logs(path: &Path, name: &str) -> Result<(Story, Option<EntrySource>), Failure> {
+pub(super) fn from_logs(path: &Path, name: &str) -> Result<(Story, Option<EntrySource>), Failure> {
     let places = [path.to_owned()];
     let mut found = node_logs::read(&places).map_err(|error| logs_failure(&places, &error))?;
     let logs = entries::find_logs(path, &found.logged.nodes);
@@ -158,7 +176,7 @@ fn read(what: &OsStr) -> Result<FileBeginning, Failure> {
 fn not_found(word: &str, similar: &[&'static str]) -> Failure {
     const SHOWN_MAX: usize = 8;
     if similar.is_empty() {
-        let failure = Failure::new(Code::InvalidStory, format!("no story is called `{word}`"));
+        let failure = Failure::new(Code::InvalidStory, format!("no cluster or story is called `{word}`"));
         return match hints::did_you_mean(word, library::all().map(|script| script.name)) {
             Some(near) => failure.fix(raftctl("view").with(near)),
             None => {

@@ -10,7 +10,7 @@ use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::BytesMut;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 pub use self::orders::{InjectedFault, LoggedEntry, Order, Outcome, rules_without};
 use raftctl_kv::api::{Consistency, Query, RequestBody};
@@ -60,7 +60,7 @@ const RECENT_RECORDS: usize = 8_000;
 const END_REPORT_DELAY: Duration = Duration::from_millis(1);
 
 /// How a laboratory begins.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Beginning {
     pub seed: u64,
@@ -70,7 +70,7 @@ pub struct Beginning {
 }
 
 /// Settings of the nodes, as lessons need them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Options {
     pub election_timeout_ms: u64,
@@ -219,13 +219,26 @@ impl Laboratory {
     /// The same cluster with the same orders up to a moment, with these rules.
     #[must_use]
     pub fn again(&self, until: Time, rules: Rules) -> Laboratory {
-        let mut again = Laboratory::with(self.beginning.clone(), rules, self.past.clone());
-        for (at, order) in self.orders.iter().take_while(|(at, _)| *at <= until) {
-            again.run_until(*at);
-            again.order(order.clone());
+        Laboratory::with(self.beginning.clone(), rules, self.past.clone()).after(&self.orders, until)
+    }
+
+    /// A new cluster that has got these orders at their times, up to a moment.
+    pub fn replayed(beginning: Beginning, rules: Rules, orders: &[(Time, Order)], until: Time) -> Laboratory {
+        Laboratory::with(beginning, rules, None).after(orders, until)
+    }
+
+    fn after(mut self, orders: &[(Time, Order)], until: Time) -> Laboratory {
+        for (at, order) in orders.iter().take_while(|(at, _)| *at <= until) {
+            self.run_until(*at);
+            self.order(order.clone());
         }
-        again.run_until(until);
-        again
+        self.run_until(until);
+        self
+    }
+
+    /// What `replayed` needs to make this cluster; none if it goes on from a saved story.
+    pub fn origin(&self) -> Option<(&Beginning, &[(Time, Order)])> {
+        self.past.is_none().then_some((&self.beginning, &self.orders))
     }
 
     /// Lets the node that led in the saved story ask for votes, since a restart has ended its leadership.

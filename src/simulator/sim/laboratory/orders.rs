@@ -93,7 +93,7 @@ pub struct Outcome {
     pub ok: bool,
     /// Why it has failed; empty after a success.
     pub says: String,
-    /// The value that was written or read.
+    /// The value that was written or read; none if a read has found no key.
     pub value: Option<String>,
     /// The index of the entry that a write has created.
     pub revision: Option<u64>,
@@ -126,10 +126,9 @@ pub(super) fn outcome(completion: Completion, written: Option<String>) -> Outcom
         Ok(Answer::Written { revision, .. }) => {
             Outcome { value: written, revision: Some(revision.0), ..Outcome::done() }
         }
-        Ok(Answer::Value { item: Some(item), .. }) => {
-            Outcome { value: Some(String::from_utf8_lossy(&item.value).into_owned()), ..Outcome::done() }
+        Ok(Answer::Value { item, .. }) => {
+            Outcome { value: item.map(|item| String::from_utf8_lossy(&item.value).into_owned()), ..Outcome::done() }
         }
-        Ok(Answer::Value { item: None, .. }) => Outcome::refused("it has no such key"),
         Ok(_) => Outcome::refused("the answer is not understood"),
         Err(ClientError::Unknown(_)) => {
             Outcome { value: written, ..Outcome::refused(format!("{what} may or may not have been applied")) }

@@ -6,9 +6,7 @@ use crate::common::{Home, has_program};
 
 /// Loads the page anew, and returns its clock and its headline.
 fn shown(browser: &mut Browser, page: &str, fragment: &str) -> (String, String) {
-    browser.open("about:blank");
-    browser.open(&format!("{page}#{fragment}"));
-    browser.wait("story && $('#clock').textContent");
+    browser.load(&format!("{page}#{fragment}"));
     assert_eq!(browser.text("String(Number.isFinite(now))"), "true", "{fragment}");
     (browser.text("$('#clock').textContent"), browser.text("$('#caption').textContent"))
 }

@@ -70,6 +70,13 @@ impl Browser {
         self.wait("document.readyState == 'complete'");
     }
 
+    /// Opens a page anew, even if only the end of its address differs, and waits until it shows a story.
+    pub fn load(&mut self, url: &str) {
+        self.open("about:blank");
+        self.open(url);
+        self.wait("story && $('#clock').textContent");
+    }
+
     /// Opens another page in front of this one, as users do with a new tab.
     pub fn hide(&mut self) {
         // The browser itself opens pages, so this call names no page.

@@ -18,7 +18,7 @@ fn in_the_laboratory_a_learner_kills_a_leader_writes_goes_back_and_takes_a_lesso
     browser.open(&viewer.url);
     kill_the_leader(&mut browser);
 
-    browser.run("globalThis.tab = open(location.href + '#nodes=5')");
+    browser.run("globalThis.tab = open(new URL('#nodes=5', location))");
     browser.wait("tab.document.querySelectorAll('.node').length == 5");
     browser.run("tab.close()");
     browser.show();
@@ -33,6 +33,56 @@ fn in_the_laboratory_a_learner_kills_a_leader_writes_goes_back_and_takes_a_lesso
     browser.wait("$('#caption').textContent.endsWith('New nodes have started.') && leaderOf(story.latest)");
     viewer.interrupt();
     browser.wait("$('#caption').textContent == NO_SERVER && $('#eyebrow').textContent.startsWith('Not connected')");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn the_laboratory_keeps_its_past_for_cards_and_for_its_address() {
+    if !has_program("chromium") {
+        return;
+    }
+    let home = Home::new();
+    let viewer = Viewer::new(home.0.path(), &["--laboratory"]);
+    let mut browser = Browser::start();
+    browser.resize(1280, 800, false);
+    browser.load(&viewer.url);
+    browser.run("$('.speed').value = 4; globalThis.old = leaderOf(story.latest); carryOut(orderFor('read', old))");
+    browser.wait("actions[0].result");
+    assert!(browser.text("readHeadline(actions[0])").ends_with("answers: there is no city yet."));
+    // No time passes for the nodes between the two orders, so the old leader takes the write.
+    browser.run("carryOut(orderFor('isolate', old)); carryOut(orderFor('write', old)); stopPlaying()");
+    browser.run("askSimulator({ ask: 'status' }).then(goLive)");
+    browser.wait("leaderOf(story.latest) != old");
+    browser.run("carryOut(orderFor('write', leaderOf(story.latest)))");
+    browser.wait("actions[3].result.ok");
+    browser.run("carryOut({ do: 'heal' })");
+    browser.wait("story.latest.nodes[old].commit >= actions[3].result.revision");
+
+    browser.run("stopPlaying(); seek(story.faults.find(fault => fault.what == 'heal').position - 1)");
+    let picture = "[$('#clock').textContent, $('#list').textContent, playing, atPresent, \
+        JSON.stringify(story.nodes.map(name => ['role', 'term', 'runs', 'cut'].map(key => world.nodes[name][key])))] + ''";
+    let sent = browser.text(picture);
+    browser.run("$(`[data-entry^='${old} '][tabindex]`).click()");
+    browser.wait("$('#card h2').textContent != '…'");
+    assert_eq!(browser.text("$('#card h2').textContent"), "put city = Oslo");
+    browser.click("#card .shut");
+    assert_eq!(browser.text(picture), sent, "the card leaves the moment as it was");
+
+    browser.wait("location.hash.includes(`at=${Math.floor(story.timeAt(now))}&`)");
+    let address = browser.text("location.href");
+    browser.load(&address);
+    assert_eq!(browser.text(picture), sent, "the address opens the same moment");
+    assert_eq!(browser.text("notice"), "");
+    // A card that has stopped the present lets it go on.
+    browser.run("goLive(); openRule('R47'); $('#card .shut').click()");
+    browser.wait("atPresent && playing && !location.hash.includes('at=')");
+    let present = "[leaderOf(story.latest), story.faults.map(fault => fault.t), atPresent] + ''";
+    let (address, sent) = (browser.text("location.href"), browser.text(present));
+    browser.load(&address);
+    assert_eq!(browser.text(present), sent, "the address of the present");
+    assert_eq!(browser.complaints(), Vec::<String>::new());
+    browser.load(&address[..address.len() - 9]);
+    assert!(browser.text("$('#caption').textContent").starts_with("The run in the address is incomplete"));
 }
 
 fn kill_the_leader(browser: &mut Browser) {
