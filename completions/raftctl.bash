@@ -5048,7 +5048,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__log__subcmd__show)
-            opts="-f -o -q -v -h --index --term --kind --key --prefix --session --since --until --size --text --reverse --limit --tail --all --follow --csv --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-f -o -q -v -h --index --term --kind --key --prefix --session --author --since --until --size --text --reverse --limit --tail --all --follow --csv --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -5075,6 +5075,10 @@ _raftctl() {
                     return 0
                     ;;
                 --session)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --author)
                     COMPREPLY=()
                     return 0
                     ;;
@@ -5141,7 +5145,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__log__subcmd__stat)
-            opts="-o -q -v -h --by --sort --limit --separator --index --term --kind --key --prefix --session --since --until --size --text --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --by --sort --limit --separator --index --term --kind --key --prefix --session --author --since --until --size --text --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -5184,6 +5188,10 @@ _raftctl() {
                     return 0
                     ;;
                 --session)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --author)
                     COMPREPLY=()
                     return 0
                     ;;

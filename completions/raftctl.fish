@@ -281,6 +281,7 @@ tick\t'Clock update without a command'"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l key -d 'Show only commands on this key' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l prefix -d 'Show only commands on keys with this prefix' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l session -d 'Show only writes of the session whose ID starts with this, as shown by -o json' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l author -d 'Show only writes of this identity, as in the column AUTHOR' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l since -d 'Show only entries written since this time or age, such as 10m' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l until -d 'Show only entries written up to this time; a date includes its whole day' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from show" -l size -d 'Show only entries with this payload size (inclusive): 1KiB..64KiB, 1MiB.., ..100B' -r
@@ -349,6 +350,7 @@ tick\t'Clock update without a command'"
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l key -d 'Show only commands on this key' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l prefix -d 'Show only commands on keys with this prefix' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l session -d 'Show only writes of the session whose ID starts with this, as shown by -o json' -r
+complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l author -d 'Show only writes of this identity, as in the column AUTHOR' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l since -d 'Show only entries written since this time or age, such as 10m' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l until -d 'Show only entries written up to this time; a date includes its whole day' -r
 complete -c raftctl -n "__fish_raftctl_using_subcommand log; and __fish_seen_subcommand_from stat" -l size -d 'Show only entries with this payload size (inclusive): 1KiB..64KiB, 1MiB.., ..100B' -r

@@ -196,6 +196,16 @@ impl<'a> Members<'a> {
         given.or_else(|| config.member(id).map(|member| member.name.clone())).unwrap_or_else(|| id.numbered())
     }
 
+    /// Why nothing certain is known about these voters, as a clause that follows their names.
+    pub(super) fn why_unseen(&self, voters: impl Iterator<Item = NodeId>) -> &'static str {
+        let were_given: BTreeSet<bool> = voters.map(|id| self.log_of(id).is_some()).collect();
+        match (were_given.contains(&false), were_given.contains(&true)) {
+            (true, true) => "whose logs were not compared, or are damaged or outdated",
+            (false, true) => "whose logs are damaged or outdated",
+            (_, false) => "whose logs were not compared",
+        }
+    }
+
     /// The voters of any of these configurations whose logs are missing or may lack entries.
     pub(super) fn unseen(&self, configs: &[Arc<Config>]) -> Vec<Unseen> {
         let mut unseen = BTreeMap::new();

@@ -32,6 +32,8 @@ pub struct EntryView {
     pub kind: &'static str,
     /// The entry in one line.
     pub says: String,
+    /// For a write: `put delete append incr cas lease txn grant renew revoke compact call program auth`.
+    pub op: Option<&'static str>,
     pub command: Option<CommandView>,
     pub transaction: Option<TransactionView>,
     /// For a write: its session, and its number there. A client that repeats the write sends the same two.
@@ -111,12 +113,15 @@ impl EntryView {
         let entry = decode_entry(header.kind, payload);
         let says = text_of(header, payload, &entry, Style::json(shorten));
         let tag = session_in(header, payload);
-        let (mut command, mut transaction, mut config) = (None, None, None);
+        let (mut op, mut command, mut transaction, mut config) = (None, None, None, None);
         match entry {
             Ok(Entry::Command(one)) => command = Some(CommandView::new(&one)),
-            Ok(Entry::Transaction(one)) => transaction = Some(TransactionView::new(&one)),
+            Ok(Entry::Transaction(one)) => (op, transaction) = (Some("txn"), Some(TransactionView::new(&one))),
             Ok(Entry::Config { config: one, .. }) => config = Some(ConfigView::new(&one)),
-            Ok(Entry::Request(one)) => command = requests::as_command(&one).map(|one| CommandView::new(&one)),
+            Ok(Entry::Request(one)) => {
+                (op, command) =
+                    (Some(requests::op(&one)), requests::as_command(&one).map(|one| CommandView::new(&one)));
+            }
             Ok(Entry::Noop | Entry::Tick { .. }) | Err(_) => {}
         }
         EntryView {
@@ -126,6 +131,7 @@ impl EntryView {
             time: time_text(header.wall_ms),
             kind: kind_word(header, payload),
             says,
+            op: op.or(command.as_ref().map(|command| command.op)),
             command,
             transaction,
             session: tag.map(|tag| tag.session.to_string()),

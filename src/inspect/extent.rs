@@ -6,11 +6,12 @@
 use std::cmp::Reverse;
 
 use raftctl_kv::codec::Kind;
-use raftctl_raft::{Index, LogId, Term};
+use raftctl_raft::{ClusterId, Index, LogId, Term};
 use raftctl_storage::reader::{Item, WalkError};
+use raftctl_storage::snapshot_file;
 
 use super::filter::Filter;
-use super::log::Source;
+use super::log::{Progress, Source, meter};
 use super::log_end::LogEnd;
 use super::reader::{ALL, Event, Reader};
 
@@ -19,6 +20,8 @@ use super::reader::{ALL, Event, Reader};
 #[non_exhaustive]
 pub struct Extent {
     pub source: Source,
+    /// None if it has no segment.
+    pub cluster: Option<ClusterId>,
     /// Index of its first entry, or of the next one if it has none.
     pub first: Index,
     pub last: LogId,
@@ -32,6 +35,8 @@ pub struct Extent {
     /// Term and time of its first entry.
     beginning: Option<(Term, u64)>,
     has_damaged_end: bool,
+    /// Whether it is known to be damaged anywhere.
+    is_damaged: bool,
 }
 
 impl Extent {
@@ -47,6 +52,11 @@ impl Extent {
         let mut walk = source.walk()?;
         let first = walk.first_index().unwrap_or(Index(1));
         let newest = walk.segments().last().map_or(Index(0), |segment| segment.header.first);
+        let cluster = walk.segments().last().map(|segment| segment.header.cluster_id);
+        let live = walk.segments().filter(|one| one.until.is_none_or(|until| until >= one.header.first));
+        let ends: Vec<_> = live.map(|one| (one.header.first, one.until)).collect();
+        let has_gap =
+            !source.is_of_etcd() && ends.array_windows().any(|[(_, until), (next, _)]| *until != Some(next.prev()));
         let oldest = walk.find_map(|item| if let Item::Record { header, .. } = item { Some(header) } else { None });
         let mut last = LogId::ZERO;
         let mut end = LogEnd::default();
@@ -70,6 +80,7 @@ impl Extent {
         let is_running = source.is_running();
         Ok(Extent {
             source: source.clone(),
+            cluster,
             first,
             last,
             commit: commit.max(proved),
@@ -77,7 +88,22 @@ impl Extent {
             may_be_truncated: !is_running && !has_damaged_end && end.may_be_missing(source),
             beginning: oldest.map(|header| (header.id.term, header.wall_ms)),
             has_damaged_end: has_damaged_end && !is_running,
+            is_damaged: has_gap || has_damaged_end && !is_running,
         })
+    }
+
+    /// Reads the wanted entries and the snapshots.
+    fn has_damage(&self, wanted: &Filter, progress: &Progress<'_>) -> bool {
+        let Ok(mut reader) = Reader::open(&self.source, wanted.indexes()) else { return true };
+        let (disk, mut meter) = (self.source.disk(), meter(progress));
+        let mut snapshots = self.source.snapshots().into_iter();
+        reader.any(|event| match event {
+            Event::Item(item) => {
+                meter(&item);
+                matches!(item, Item::Damage(_))
+            }
+            _ => true,
+        }) || snapshots.any(|one| snapshot_file::verify_with_progress(disk, &one.path, progress).is_err())
     }
 
     /// Whether wanted entries may lie before the first one.
@@ -139,6 +165,31 @@ pub fn best<'a>(logs: &'a [Extent], earlier: &[Extent], wanted: &Filter) -> Opti
     logs.iter().min_by_key(|log| {
         let start = if log.lacks_start(wanted) { log.first } else { Index(0) };
         let has_none = wanted.index.is_some_and(|(_, last)| last < log.first.0);
-        (has_none, log.outdated_by(earlier, wanted).is_some(), log.has_damaged_end, start, Reverse(log.commit))
+        (has_none, log.outdated_by(earlier, wanted).is_some(), log.is_damaged, start, Reverse(log.commit))
     })
+}
+
+/// `best` by all the damage of stopped nodes, which takes a pass over each log that it would choose. If the result is
+/// damaged all the same, the other logs supply what it lacks.
+pub fn best_by_damage(
+    mut logs: Vec<Extent>,
+    earlier: &[Extent],
+    wanted: &Filter,
+    progress: &Progress<'_>,
+) -> Option<Extent> {
+    loop {
+        let mut chosen = best(&logs, earlier, wanted)?.clone();
+        if logs.len() == 1 || chosen.source.is_running() || chosen.source.is_of_etcd() {
+            return Some(chosen);
+        }
+        if chosen.is_damaged {
+            let others = logs.into_iter().map(|log| log.source).filter(|other| *other != chosen.source).collect();
+            chosen.source = chosen.source.patched_from(others);
+            return Some(chosen);
+        }
+        if !chosen.has_damage(wanted, progress) {
+            return Some(chosen);
+        }
+        logs.iter_mut().for_each(|log| log.is_damaged |= log.source == chosen.source);
+    }
 }

@@ -9,7 +9,7 @@ use raftctl_kv::state_machine::{
 };
 use raftctl_raft::{Index, Member};
 
-use super::entry::{Style, concerns, describe, session_of};
+use super::entry::{Style, author_of, concerns, describe, session_of};
 use super::etcd_member::KIND_UNTRANSLATED;
 use super::requests::{describe as describe_request, mentions_keys};
 
@@ -24,6 +24,8 @@ pub struct Filter {
     pub prefix: Option<Vec<u8>>,
     /// Beginning of the session's id, in hexadecimal digits.
     pub session: Option<String>,
+    /// The identity that made the write.
+    pub author: Option<String>,
     /// Milliseconds since 1970, both ends included.
     pub since_ms: Option<u64>,
     pub until_ms: Option<u64>,
@@ -45,6 +47,7 @@ impl Filter {
             && (self.kinds.is_empty() || self.kinds.contains(&header.kind))
             && self.wants_key(header, payload)
             && self.wants_session(header, payload)
+            && (self.author.is_none() || self.author == author_of(header.kind, payload))
             && self.wants_text(header, payload)
     }
 

@@ -32,7 +32,7 @@ use super::log::{Progress, Source};
 use super::picture::SegmentPicture;
 use super::recovery_plan::Plan;
 use super::survivor::{Scan, recoverable};
-use super::{bundle, etcd_backup, snapshot};
+use super::{bundle, etcd_backup, nodes, snapshot};
 
 /// The facts with keys and values of users. Only the file that was named has them, and never a part of a directory:
 /// support bundles contain the inspection of a node's directory.
@@ -235,8 +235,12 @@ fn directory(disk: &Arc<dyn Disk>, path: &Path, progress: &Progress<'_>) -> io::
             return Ok(finding);
         }
     }
-    if has(bundle::INSPECTION_FILE) || has("node.yaml") {
-        let finding = Finding::new(path, "node-directory", "the directory of a node").checked();
+    if has(bundle::INSPECTION_FILE) || has("node.yaml") || has("data/hard_state") {
+        let mut finding = Finding::new(path, "node-directory", "the directory of a node").checked();
+        let is_listed = disk.list(path)?.iter().any(|name| files::DATA.has_name(name));
+        if !is_listed && nodes::has_lost_log(&Source::on(disk.clone(), path)) {
+            finding = finding.damaged(format!("{}: {}", path.display(), nodes::LOST_LOG));
+        }
         return with_files_of(Folder::Node, disk, finding, progress).map(Some);
     }
     if has(bundle::MANIFEST_FILE) {

@@ -13,6 +13,7 @@
 //! writes a log as text and reads it back, and `redact` removes the values from a log. `identify` describes any file or
 //! directory, and `bundle` reads a support bundle. `survivor` reads what is left of a cluster, and `recovery_plan`
 //! plans how to continue from it. `outline` compares logs that are on different machines.
+//! `nodes` finds the nodes below a path, and `patched` fills the gaps of a damaged log from the others.
 //! `extent` says which entries a log lacks. `reader` delivers each entry of a changing log or names the gap, and
 //! `certainty` tells whether an entry is committed. `usage` counts writes by the keys that `written_keys` finds.
 //! `format` recognises a file by its first bytes, `last_entries` keeps the end of a log, and `log_end` says whether
@@ -53,7 +54,9 @@ pub mod log_end;
 mod member_log;
 pub mod moment;
 pub mod node_logs;
+pub mod nodes;
 pub mod outline;
+mod patched;
 pub mod picture;
 pub mod reader;
 pub mod recent;

@@ -81,7 +81,7 @@ pub fn json(entry: &WithOutcome<'_, &EntryView>) -> Vec<u8> {
     // Most entries are single commands. Field names are a third of their line, and serde would check each for escapes.
     let mut line = Vec::with_capacity(USUAL_LINE_BYTES);
     ["{\"schema\":\"", ENTRY_SCHEMA, "\""].iter().for_each(|part| line.extend_from_slice(part.as_bytes()));
-    append_fields!(line, view: node index term time kind says);
+    append_fields!(line, view: node index term time kind says op);
     [",\"command\":{\"op\":\"", command.op, "\""].iter().for_each(|part| line.extend_from_slice(part.as_bytes()));
     append_fields!(line, command: key value by expect_value expect_revision expect_absent ttl_ms base64);
     line.push(b'}');
@@ -110,37 +110,60 @@ fn ended(mut line: Vec<u8>) -> Vec<u8> {
     in_one_line(String::from_utf8(line).expect("JSON is UTF-8")).into_owned().into_bytes()
 }
 
-/// The headings of `columns`.
-pub fn headings() -> String {
-    aligned("INDEX", "TERM", "TIME", "AUTHOR", "KIND")
+/// Width of a terminal below which the full columns leave too little room for the content.
+const WIDE_FROM: usize = 100;
+
+/// The columns of a table that come before the content of an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Columns {
+    Wide,
+    /// Times have no fraction, and the content names the kind of the entry.
+    Narrow,
 }
 
-/// The columns of a table that come before the content of the entry.
-pub fn columns(entry: &StoredEntry) -> String {
-    let StoredEntry { header, payload, .. } = entry;
-    aligned(
-        &header.id.index.0.to_string(),
-        &header.id.term.0.to_string(),
-        time_text(header.wall_ms).as_deref().unwrap_or("–"),
-        author_of(header.kind, payload).as_deref().unwrap_or("–"),
-        kind_word(header, payload),
-    )
-}
+impl Columns {
+    /// For a terminal of this width; none for other output.
+    pub fn within(width: Option<usize>) -> Columns {
+        if width.is_some_and(|width| width < WIDE_FROM) { Columns::Narrow } else { Columns::Wide }
+    }
 
-/// Columns wide enough for most logs. Lines are printed as they are read, so the widest cell is not known.
-fn aligned(index: &str, term: &str, time: &str, author: &str, kind: &str) -> String {
-    // `format!` pads one character at a time.
-    // This check is quicker than counting the characters.
-    let length = |cell: &str| if cell.is_ascii() { cell.len() } else { cell.chars().count() };
-    let padding = |cell: &str, width: usize| &BLANKS[..width.saturating_sub(length(cell))];
-    let mut line = String::with_capacity(USUAL_LINE_BYTES);
-    for (number, width) in [(index, 8), (term, 5)] {
-        line.extend([padding(number, width), number, "  "]);
+    pub fn headings(self) -> String {
+        self.aligned(["INDEX", "TERM"], ["TIME", "AUTHOR", "KIND"])
     }
-    for (text, width) in [(time, 24), (author, 8), (kind, 7)] {
-        line.extend([text, padding(text, width), "  "]);
+
+    pub fn of(self, entry: &StoredEntry) -> String {
+        let StoredEntry { header, payload, .. } = entry;
+        let mut time = time_text(header.wall_ms).unwrap_or_else(|| "–".to_owned());
+        if let (Columns::Narrow, Some(point)) = (self, time.find('.')) {
+            time.replace_range(point.., "Z");
+        }
+        let author = author_of(header.kind, payload);
+        let texts = [&time, author.as_deref().unwrap_or("–"), kind_word(header, payload)];
+        self.aligned([&header.id.index.0.to_string(), &header.id.term.0.to_string()], texts)
     }
-    line
+
+    /// The content of an entry, for the rest of its line.
+    pub fn content(self, entry: &StoredEntry, shorten: bool) -> String {
+        if self == Columns::Wide { entry.text_beside_kind(shorten) } else { entry.text(shorten) }
+    }
+
+    /// Columns wide enough for most logs. Lines are printed as they are read, so the widest cell is not known.
+    fn aligned(self, numbers: [&str; 2], texts: [&str; 3]) -> String {
+        let (number_widths, text_widths): ([usize; 2], &[usize]) =
+            if self == Columns::Wide { ([8, 5], &[24, 8, 7]) } else { ([6, 4], &[20, 6]) };
+        // `format!` pads one character at a time.
+        // This check is quicker than counting the characters.
+        let length = |cell: &str| if cell.is_ascii() { cell.len() } else { cell.chars().count() };
+        let padding = |cell: &str, width: usize| &BLANKS[..width.saturating_sub(length(cell))];
+        let mut line = String::with_capacity(USUAL_LINE_BYTES);
+        for (number, width) in numbers.into_iter().zip(number_widths) {
+            line.extend([padding(number, width), number, "  "]);
+        }
+        for (text, width) in texts.into_iter().zip(text_widths) {
+            line.extend([text, padding(text, *width), "  "]);
+        }
+        line
+    }
 }
 
 #[cfg(test)]
@@ -151,8 +174,15 @@ mod tests {
     fn cells_are_padded_by_characters_and_never_cut() {
         for cell in ["", "7", "–", "jürgen", "a cell that is wider than every column"] {
             let expected = format!("{cell:>8}  {cell:>5}  {cell:<24}  {cell:<8}  {cell:<7}  ");
-            assert_eq!(aligned(cell, cell, cell, cell, cell), expected);
+            assert_eq!(Columns::Wide.aligned([cell; 2], [cell; 3]), expected);
         }
+    }
+
+    #[test]
+    fn an_ordinary_entry_takes_one_line_of_80_columns() {
+        let front = Columns::within(Some(80)).aligned(["123456", "17"], ["2027-01-01T08:13:54Z", "cli", "command"]);
+        assert!(front.len() + "put shop/orders/1042 = shipped".len() <= 80, "{front}");
+        assert_eq!(Columns::within(None), Columns::Wide);
     }
 
     #[test]

@@ -19,9 +19,9 @@ use raftctl_storage::reader::{self, Damage, DamageKind, Item, Walk, WalkError};
 
 use super::entry::{self, EntryView, Form, Place, Style, keys_of};
 use super::etcd_member::EtcdMember;
-use super::export;
 use super::reader::{ALL, Event, Reader};
 use super::unreadable::{drop_consequences, is_unreadable, refuse_forbidden};
+use super::{export, patched};
 
 /// Number of further walks that must find damage in the log of a running node before it counts.
 const CONFIRMING_WALKS: usize = 3;
@@ -45,6 +45,10 @@ pub struct Source {
     etcd: OnceLock<Option<Arc<EtcdMember>>>,
     /// What readers have noticed and continued after. Clones share it.
     warnings: Arc<Mutex<BTreeSet<String>>>,
+    /// Whether a walk also reads the kept segments before a missing one.
+    crosses_gaps: bool,
+    /// Other nodes of the cluster, which supply what is damaged here.
+    others: Option<Arc<[Source]>>,
 }
 
 /// An entry as it lies in a file.
@@ -86,12 +90,37 @@ impl Source {
 
     /// The log at `path` of another disk, such as a bundle.
     pub fn on(disk: Arc<dyn Disk>, path: impl Into<PathBuf>) -> Source {
-        Source { node: None, path: path.into(), disk, etcd: OnceLock::new(), warnings: Arc::default() }
+        let (etcd, warnings) = Default::default();
+        Source { node: None, path: path.into(), disk, etcd, warnings, crosses_gaps: false, others: None }
     }
 
     /// The log of the node `name`.
     pub fn of_node(name: impl Into<String>, path: impl Into<PathBuf>) -> Source {
         Source { node: Some(name.into()), ..Source::at(path) }
+    }
+
+    /// The same log with the kept entries that lie before a missing segment, for a listing.
+    #[must_use]
+    pub fn across_gaps(self) -> Source {
+        Source { crosses_gaps: true, ..self }
+    }
+
+    pub fn crosses_gaps(&self) -> bool {
+        self.crosses_gaps
+    }
+
+    /// The same log of a stopped node, whose damaged entries and snapshots are read from `others`.
+    #[must_use]
+    pub fn patched_from(self, others: Vec<Source>) -> Source {
+        Source { others: Some(others.into()), ..self }
+    }
+
+    /// The snapshots of the nodes that it is patched from.
+    pub(super) fn snapshots_of_others(&self) -> Vec<SnapshotName> {
+        let mut found: Vec<_> =
+            self.others.iter().flat_map(|others| others.iter()).flat_map(Source::snapshots).collect();
+        found.sort_by_key(|snapshot| std::cmp::Reverse(snapshot.last));
+        found
     }
 
     /// The disk that holds its files.
@@ -140,10 +169,15 @@ impl Source {
         if let Some(member) = self.etcd() {
             return Ok(member.walk());
         }
-        match reader::walk_on(self.disk.clone(), &self.path) {
-            Err(error @ WalkError::NotALog { .. }) => export::walk(&self.disk, &self.path).ok_or(error),
-            walk => walk,
-        }
+        let walk = match reader::walk_on(self.disk.clone(), &self.path) {
+            Err(error @ WalkError::NotALog { .. }) => return export::walk(&self.disk, &self.path).ok_or(error),
+            walk if self.crosses_gaps => walk?.across_gaps(),
+            walk => walk?,
+        };
+        Ok(match &self.others {
+            Some(others) => patched::walk(self, walk, others.clone()),
+            None => walk,
+        })
     }
 
     /// The items of a `Reader`, reporting the bytes read to `progress`. What the node removes or replaces meanwhile
@@ -229,9 +263,14 @@ impl Source {
         })
     }
 
-    /// The name of the cluster in the settings of the node; none if they are not beside the log.
+    /// The settings of the node; none if they are not beside the log.
+    pub fn settings(&self) -> Option<layout::NodeFile> {
+        layout::NodeFile::read_on(self.disk(), self.data_dir()?.parent()?).ok()
+    }
+
+    /// The name of the cluster in the settings of the node.
     pub fn cluster_name(&self) -> Option<String> {
-        Some(layout::NodeFile::read_on(self.disk(), self.data_dir()?.parent()?).ok()?.cluster)
+        Some(self.settings()?.cluster)
     }
 
     /// Whether `redact` has written this log. Then it has the keys and indexes of the node's log, but other checksums

@@ -1,10 +1,12 @@
-//! Reads the text logs and the files of events of nodes from a bundle, a directory or a file, for `raftctl explain
-//! leader --in` and `raftctl view`.
+//! Reads the text logs and the files of events of nodes from a bundle, a directory or a file, for `raftctl events`,
+//! `raftctl explain leader --in` and `raftctl view`.
 //!
 //! Each line has the name of its node. So the logs may be in the directories of a cluster, or copied into one directory
 //! from several machines.
 
+use std::collections::{BTreeSet, HashMap};
 use std::fs::File;
+use std::hash::BuildHasher as _;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -17,9 +19,7 @@ use raftctl_story::{Logged, Logs, Names};
 use serde_json::Value;
 
 use super::bundle;
-
-/// Depth of the search for logs below the directory that the user named: a cluster has them in `nodes/n1/node.log`.
-const DEPTH_MAX: usize = 4;
+use super::nodes::{DEPTH_MAX, Nodes, is_former};
 
 /// Maximum number of logs that are read.
 pub const FILES_MAX: usize = 200;
@@ -41,10 +41,12 @@ pub enum NodeLogsError {
     Archive(#[from] ArchiveError),
     #[error("no line in it was written by a node")]
     NoLogs,
+    #[error("it has nodes of the clusters {}", .0.join(" and "))]
+    Clusters(Vec<String>),
 }
 
 /// The content of all logs that were found.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 #[non_exhaustive]
 pub struct NodeLogs {
     /// Name of the cluster, if the settings of a node are beside its log.
@@ -54,44 +56,81 @@ pub struct NodeLogs {
     pub is_partial: bool,
     /// Logs that were not read, because they are compressed.
     pub compressed: Vec<PathBuf>,
+    /// Nodes, directories and logs whose events are missing, each with the reason.
+    pub unread: Vec<(PathBuf, io::Error)>,
+}
+
+/// The logs at some places.
+#[derive(Default)]
+struct Files {
+    found: Vec<(Arc<dyn Disk>, PathBuf)>,
+    compressed: BTreeSet<PathBuf>,
+    unread: Vec<(PathBuf, io::Error)>,
+    /// The directories of nodes, each of which must have events.
+    nodes: BTreeSet<PathBuf>,
+}
+
+impl Files {
+    fn add(&mut self, place: &Path) -> Result<(), NodeLogsError> {
+        if let Some(bundle) = bundle::open(place)? {
+            let (disk, roots) = bundle.places();
+            return roots.iter().try_for_each(|root| self.add_below(&disk, root));
+        }
+        let disk: Arc<dyn Disk> = Arc::new(RealDisk);
+        if !place.is_dir() {
+            return self.add_below(&disk, place);
+        }
+        if place.read_dir().is_ok() {
+            self.add_below(&disk, place)?;
+        }
+        // That search leaves out hidden directories. The log of a former node would count as that of the new one.
+        for node in Nodes::at(place).sources().map(|source| &source.path).filter(|it| *it == place || !is_former(it)) {
+            if let Err(error) = node.read_dir() {
+                self.unread.push((node.clone(), error));
+            } else if self.nodes.insert(node.clone()) && !self.found.iter().any(|(_, file)| file.starts_with(node)) {
+                self.add_below(&disk, node)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn add_below(&mut self, disk: &Arc<dyn Disk>, root: &Path) -> Result<(), NodeLogsError> {
+        let found_in = |endings| {
+            find(disk.as_ref(), root, endings).map_err(|source| NodeLogsError::Io { path: root.into(), source })
+        };
+        let (packed, mut files): (Vec<_>, Vec<_>) =
+            found_in(LOG_ENDINGS)?.into_iter().partition(|file| is_compressed(file));
+        self.compressed.extend(packed);
+        if files.is_empty() {
+            files = found_in(SAVED_ENDINGS)?;
+        }
+        self.found.extend(files.into_iter().map(|file| (Arc::clone(disk), file)));
+        Ok(())
+    }
 }
 
 /// Reads all logs at these places, as those of one cluster.
 ///
 /// # Errors
-/// One of them cannot be read, or there is no log.
+/// No log can be read, or the logs are of several clusters.
 pub fn read(places: &[PathBuf]) -> Result<NodeLogs, NodeLogsError> {
-    let mut found: Vec<(Arc<dyn Disk>, PathBuf)> = Vec::new();
-    let mut compressed = Vec::new();
     let place = |place: &PathBuf| if place == Path::new("-") { "/dev/stdin".into() } else { place.clone() };
     let (pipes, places): (Vec<PathBuf>, Vec<PathBuf>) = places.iter().map(place).partition(|place| is_pipe(place));
-    for place in &places {
-        let (disk, roots): (Arc<dyn Disk>, Vec<PathBuf>) = match bundle::open(place)? {
-            Some(bundle) => bundle.places(),
-            None => (Arc::new(RealDisk), vec![place.clone()]),
-        };
-        for root in roots {
-            let found_in = |endings| {
-                let files = find(disk.as_ref(), &root, endings);
-                files.map_err(|source| NodeLogsError::Io { path: root.clone(), source })
-            };
-            let (packed, mut files): (Vec<_>, Vec<_>) =
-                found_in(LOG_ENDINGS)?.into_iter().partition(|file| is_compressed(file));
-            compressed.extend(packed);
-            if files.is_empty() {
-                files = found_in(SAVED_ENDINGS)?;
-            }
-            found.extend(files.into_iter().map(|file| (Arc::clone(&disk), file)));
-        }
-    }
+    let mut files = Files::default();
+    places.iter().try_for_each(|place| files.add(place))?;
+    let Files { mut found, compressed, mut unread, mut nodes } = files;
     let is_partial = found.len() > FILES_MAX;
     found.truncate(FILES_MAX);
     let settings: Vec<Option<NodeFile>> =
         found.iter().map(|(disk, file)| NodeFile::read_on(disk.as_ref(), file.parent()?).ok()).collect();
-    // Logs outside of a node's directory may come from several machines, whose clocks may differ.
-    let is_one_machine = pipes.is_empty() && places.len() == 1 && settings.iter().all(Option::is_some);
+    refuse_two_clusters(&settings.iter().flatten().collect::<Vec<_>>())?;
+    // Logs that are not in neighbouring directories of nodes may come from several machines, whose clocks may differ.
+    let folders: BTreeSet<_> = found.iter().map(|(_, file)| file.ancestors().nth(2)).collect();
+    let is_one_machine =
+        pipes.is_empty() && places.len() == 1 && folders.len() == 1 && settings.iter().all(Option::is_some);
     let mut logs = Logs::new(Names::of(settings.iter().flatten().map(|file| (file.id, file.name.clone()))));
     let mut former: Option<PathBuf> = None;
+    let mut seen = Seen::default();
     for (disk, path) in found {
         // The newer half of a log continues the older one.
         let mut older = path.clone().into_os_string();
@@ -100,21 +139,34 @@ pub fn read(places: &[PathBuf]) -> Result<NodeLogs, NodeLogsError> {
             logs.begin_log();
         }
         let opened = disk.open(&path).map(|file| BufReader::new(Reader { file, offset: 0 }));
-        let taken = opened.and_then(|mut lines| take(&mut lines, &mut logs));
-        taken.map_err(|source| NodeLogsError::Io { path, source })?;
+        let taken = opened.and_then(|mut lines| take(&mut lines, &mut logs, &mut seen));
+        nodes.retain(|node| matches!(taken, Ok(false)) || !path.starts_with(node));
+        unread.extend(taken.err().map(|error| (path, error)));
     }
+    let lacking = || io::Error::new(io::ErrorKind::NotFound, "it has none in events.jsonl or node.log");
+    unread.extend(nodes.into_iter().filter(|_| !is_partial).map(|node| (node, lacking())));
     for path in pipes {
         logs.begin_log();
-        let taken = File::open(&path).and_then(|pipe| take(&mut BufReader::new(pipe), &mut logs));
+        let taken = File::open(&path).and_then(|pipe| take(&mut BufReader::new(pipe), &mut logs, &mut seen));
         taken.map_err(|source| NodeLogsError::Io { path, source })?;
     }
     let logged = logs.finish(!is_one_machine);
     let cluster = settings.into_iter().flatten().next().map(|file| file.cluster);
     if logged.nodes.is_empty() {
-        Err(NodeLogsError::NoLogs)
-    } else {
-        Ok(NodeLogs { cluster, logged, is_partial, compressed })
+        let failed = unread.into_iter().find(|(_, error)| error.kind() != io::ErrorKind::NotFound);
+        return Err(failed.map_or(NodeLogsError::NoLogs, |(path, source)| NodeLogsError::Io { path, source }));
     }
+    Ok(NodeLogs { cluster, logged, is_partial, compressed: compressed.into_iter().collect(), unread })
+}
+
+/// A recovery changes the id of a cluster, and an old node may lie beside the new ones. Its name is then unique.
+fn refuse_two_clusters(settings: &[&NodeFile]) -> Result<(), NodeLogsError> {
+    let mut pairs = settings.iter().flat_map(|one| settings.iter().map(move |other| [one, other]));
+    let differ = |[one, other]: &[&&NodeFile; 2]| {
+        one.cluster != other.cluster || one.name == other.name && one.cluster_id != other.cluster_id
+    };
+    let names = pairs.find(differ).map(|pair| pair.map(|file| format!("{} ({})", file.cluster, file.cluster_id)));
+    names.map_or(Ok(()), |names| Err(NodeLogsError::Clusters(names.into())))
 }
 
 fn is_compressed(file: &Path) -> bool {
@@ -148,7 +200,8 @@ fn find(disk: &dyn Disk, root: &Path, endings: &[&str]) -> io::Result<Vec<PathBu
         // Paths that are no directories, or cannot be read, have no logs.
         let names = disk.list(&folder).unwrap_or_default();
         let (mut logs, others): (Vec<String>, Vec<String>) = names.into_iter().partition(|name| {
-            let is_rotated = endings == LOG_ENDINGS && (name.contains(".log.") || name.contains(".log-"));
+            let is_rotated =
+                endings == LOG_ENDINGS && [".log.", ".log-", "events.jsonl."].iter().any(|part| name.contains(part));
             let is_named = is_rotated || endings.iter().any(|end| name.trim_end_matches(".1").ends_with(end));
             // Directories may have such names, too.
             is_named && disk.list(&folder.join(name)).is_err()
@@ -159,38 +212,51 @@ fn find(disk: &dyn Disk, root: &Path, endings: &[&str]) -> io::Result<Vec<PathBu
         if depth < DEPTH_MAX && files.len() <= FILES_MAX {
             // Data directories have many files, but no text logs; neither do hidden ones, such as `.git`.
             let wanted = others.iter().filter(|name| !name.starts_with('.') && *name != "data" && *name != "identity");
-            let wanted = wanted.filter(|name| !is_set_aside(&folder, name, &others));
-            folders.extend(wanted.map(|name| (folder.join(name), depth + 1)));
+            let wanted = wanted.map(|name| folder.join(name)).filter(|below| !is_former(below));
+            folders.extend(wanted.map(|below| (below, depth + 1)));
         }
     }
     Ok(files)
 }
 
-/// Whether `name` is the directory of a former node of a local cluster, such as `n4.id4` or `n4.lost`, and another node
-/// has its name now. Its log would count as that of the new node.
-fn is_set_aside(folder: &Path, name: &str, others: &[String]) -> bool {
-    let Some((node, ending)) = name.rsplit_once('.') else { return false };
-    let is_former = ending == "lost" || ending.strip_prefix("id").is_some_and(|id| id.parse::<u64>().is_ok());
-    folder.ends_with("nodes") && is_former && others.iter().any(|other| other == node)
+/// The lines that were read. Links and copies of a node lead to the same ones again.
+#[derive(Default)]
+struct Seen {
+    /// For the hash of each line, the number of the first log that has it.
+    logs: HashMap<u64, usize>,
+    number: usize,
 }
 
-fn take(lines: &mut impl BufRead, logs: &mut Logs) -> io::Result<()> {
+impl Seen {
+    fn is_new(&mut self, line: &str) -> bool {
+        let hash = self.logs.hasher().hash_one(line);
+        *self.logs.entry(hash).or_insert(self.number) == self.number
+    }
+}
+
+/// Returns whether a node has written any of the lines.
+fn take(lines: &mut impl BufRead, logs: &mut Logs, seen: &mut Seen) -> io::Result<bool> {
+    let mut is_of_node = false;
+    seen.number += 1;
     while let Some(line) = read_line(lines)? {
+        let is_json = line.starts_with('{');
+        if is_json && let Ok(record) = serde_json::from_str(&line) {
+            is_of_node = true;
+            if seen.is_new(&line) {
+                logs.note(record);
+            }
+            continue;
+        }
+        let line = if is_json { line_in_json(&line).unwrap_or_default() } else { line };
         // Other lines, such as the message of a panic, have no time.
-        let mut take = |line: &str| {
-            if let Some(LogLine { time, node, text, .. }) = LogLine::find(line.trim_end()) {
+        if let Some(LogLine { time, node, text, .. }) = LogLine::find(line.trim_end()) {
+            is_of_node = true;
+            if seen.is_new(&line) {
                 logs.take(node, u64::try_from(time.as_microsecond()).unwrap_or(0), text);
             }
-        };
-        if !line.starts_with('{') {
-            take(&line);
-        } else if let Ok(record) = serde_json::from_str(&line) {
-            logs.note(record);
-        } else if let Some(line) = line_in_json(&line) {
-            take(&line);
         }
     }
-    Ok(())
+    Ok(is_of_node)
 }
 
 /// The line of a node in a JSON object: in one of `raftctl cluster logs -o json`, of Docker, or of `journalctl`.

@@ -275,8 +275,11 @@ impl Gap {
 
 impl fmt::Display for Gap {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let reason =
-            if self.is_removed { "the node removed them before they were read" } else { "no file has them intact" };
+        let reason = if self.is_removed {
+            "the node removed them before they were read"
+        } else {
+            "no file of this log has them intact"
+        };
         write!(f, "entries {}..{} are missing: {reason}", self.first, self.last)
     }
 }

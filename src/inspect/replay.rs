@@ -120,16 +120,16 @@ impl<'a> Replay<'a> {
         if begin == Begin::Early && may_be_empty {
             return Ok(Replay::from_nothing(builds, source, walk, progress));
         }
-        let mut snapshots = source.snapshots();
+        let mut snapshots = [source.snapshots(), if may_be_empty { Vec::new() } else { source.snapshots_of_others() }];
         if begin == Begin::Early {
-            snapshots.reverse();
+            snapshots.iter_mut().for_each(|group| group.reverse());
         }
         let wanted = |last: Index| match begin {
             Begin::Near(to) => last <= to,
             Begin::Early => true,
         };
         let (mut oldest, mut damaged) = (None, None);
-        for snapshot in snapshots.iter().filter(|snapshot| snapshot.last.index.next() >= first) {
+        for snapshot in snapshots.iter().flatten().filter(|snapshot| snapshot.last.index.next() >= first) {
             oldest = Some(oldest.map_or(snapshot.last, |oldest: LogId| oldest.min(snapshot.last)));
             if !wanted(snapshot.last.index) {
                 continue;

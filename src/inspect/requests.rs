@@ -49,6 +49,25 @@ pub(super) fn as_command(request: &StoreRequest) -> Option<Command> {
     }
 }
 
+/// The word for a request in the field `op`.
+pub(super) fn op(request: &StoreRequest) -> &'static str {
+    match request {
+        StoreRequest::Txn(txn) => match (&txn.compares[..], &txn.then[..], &txn.otherwise[..]) {
+            ([], [TxnStep::Put(_)], []) => "put",
+            ([], [TxnStep::DeleteRange(_)], []) => "delete",
+            _ => "txn",
+        },
+        StoreRequest::GrantLease { .. } => "grant",
+        StoreRequest::RenewLeases { .. } => "renew",
+        StoreRequest::RevokeLease { .. } => "revoke",
+        StoreRequest::Compact { .. } => "compact",
+        StoreRequest::Call { .. } => "call",
+        StoreRequest::Decide(_) => "program",
+        StoreRequest::ChangeUsers(_) => "auth",
+        _ => "unknown",
+    }
+}
+
 /// Whether the description of a request names a revision. Zero stands for none.
 pub(super) fn names_revision(request: &StoreRequest) -> bool {
     let is_revision = |operand: &CompareTo| matches!(operand, CompareTo::Created(1..) | CompareTo::Modified(1..));

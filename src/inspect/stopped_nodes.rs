@@ -2,7 +2,7 @@
 //! (`committed`), each from any log that has it.
 
 use std::cmp::max_by_key;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use raftctl_kv::api::OldestState;
 use raftctl_raft::{ClusterId, Index, LogId};
@@ -11,7 +11,6 @@ use raftctl_storage::reader::{Damage, WalkError};
 use raftctl_storage::snapshot_file::Loaded;
 use raftctl_storage::snapshot_file::label::BackupLabel;
 
-use super::bundle;
 use super::calls::call_in;
 use super::committed::{Completeness, Decision, MemberLog, decide};
 use super::coverage::{Coverage, Judgement, Shortfall, judge};
@@ -19,31 +18,14 @@ use super::diff::read_log;
 use super::entry_times::{last_at, written_at};
 use super::log::{Progress, Source};
 use super::moment::{Cursor, EarlierState, FindError, Numbering, Search, Target, find_state, not_after_etcd_revision};
+use super::nodes::Nodes;
 use super::replay::{Begin, Replay, ReplayError};
 use super::rescue::Sources;
 use super::unreadable::is_unreadable;
 
 /// Whether these places have members or backups of etcd, and no node of raftctl.
 pub fn are_of_etcd(places: &[PathBuf]) -> bool {
-    places.iter().all(|place| logs_at(place).is_empty()) && !Sources::find(places).members.is_empty()
-}
-
-/// The logs of nodes at this path: one, or one in each directory below it, or those of a bundle.
-pub fn logs_at(path: &Path) -> Vec<Source> {
-    if let Ok(Some(bundle)) = bundle::open(path) {
-        return bundle.named().map_or_else(|| bundle.logs(), |named| vec![named]);
-    }
-    let is_log = |source: &Source| source.data_dir().is_some() && !source.is_of_etcd();
-    let own = Source::at(path);
-    if is_log(&own) {
-        return vec![own];
-    }
-    let nodes = path.join("nodes");
-    let above = if nodes.is_dir() { &nodes } else { path };
-    let mut below: Vec<PathBuf> =
-        std::fs::read_dir(above).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
-    below.sort();
-    below.into_iter().map(Source::at).filter(is_log).collect()
+    places.iter().all(|place| Nodes::at(place).logs.is_empty()) && !Sources::find(places).members.is_empty()
 }
 
 /// Logs of one history.

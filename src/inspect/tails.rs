@@ -156,14 +156,14 @@ impl Evidence<'_> {
     /// those whose logs are unknown.
     fn on_a_majority(&self, config: &Config, holding: &str) -> (CommitStatus, String) {
         let configs = self.configs_from_here();
-        let unknown: Vec<String> = self.members.unseen(&configs).into_iter().map(|voter| voter.name).collect();
-        let unknown = unknown.join(" ");
+        let unseen = self.members.unseen(&configs);
+        let unknown = unseen.iter().map(|voter| voter.name.as_str()).collect::<Vec<_>>().join(" ");
         let all =
             |ballot: &dyn Fn(NodeId) -> Option<bool>| configs.iter().all(|one| tally(one, None, ballot) == Tally::Won);
         if !all(&|id| self.holds(id)) {
             let compacted = self.compacted(&configs).join(" ");
             let groups = [
-                (&unknown, "whose logs are missing, damaged or outdated"),
+                (&unknown, self.members.why_unseen(unseen.iter().map(|voter| voter.node))),
                 (&compacted, "which have compacted their logs beyond it"),
             ];
             let others: Vec<String> = groups

@@ -20,6 +20,7 @@ use serde::Serialize;
 use super::etcd_member::note_in;
 use super::log::{Progress, SnapshotName, Source};
 use super::log_end::{LogEnd, MAY_BE_MISSING};
+use super::nodes::Unread;
 use super::unreadable::in_snapshot;
 
 /// Note about a log without values.
@@ -94,6 +95,13 @@ pub fn verify(source: &Source, progress: &Progress<'_>) -> Result<(Verification,
         match item {
             Item::Segment(_) => found.segments += 1,
             Item::Record { header, payload, .. } => {
+                let next = found.last.map_or(header.id.index.0, |last| last + 1);
+                if next < header.id.index.0 && damage.is_empty() && !source.is_of_etcd() && !source.is_running() {
+                    let last = header.id.index.prev();
+                    found.notes.push(format!(
+                        "entries {next}..{last} are missing from data/kept; the node needs none of them"
+                    ));
+                }
                 found.record(&header, &payload);
                 if let Some(check) = checks.get_mut(&header.id.index) {
                     *check = Some(header.check);
@@ -157,6 +165,12 @@ fn notes_about(source: &Source) -> Vec<String> {
 }
 
 impl Verification {
+    /// The result for a node whose log does not open.
+    pub fn of_unread(unread: &Unread) -> Verification {
+        let (node, path) = (unread.source.node.clone(), unread.source.path.display().to_string());
+        Verification { node, path, damage: vec![DamageView::new(&unread.finding())], ..Verification::default() }
+    }
+
     fn record(&mut self, header: &RecordHeader, payload: &[u8]) {
         self.entries += 1;
         self.first = self.first.or(Some(header.id.index.0));

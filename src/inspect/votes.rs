@@ -85,17 +85,18 @@ fn election(members: &Members, candidate: &MemberLog) -> Election {
         }
         Tally::Lost => Outcome::Loses,
     };
-    election.reason = reason(&election);
+    let unknown = voters(config).into_iter().filter(|id| ballot(*id).is_none());
+    election.reason = reason(&election, members.why_unseen(unknown));
     election
 }
 
-fn reason(election: &Election) -> String {
+fn reason(election: &Election, why_unknown: &str) -> String {
     let Election { node, votes, refusals, unknown, .. } = election;
     match election.outcome {
         Outcome::Wins => format!("{node} could win an election now, with the votes of {}", votes.join(" ")),
         Outcome::MayWin => {
             let unknown = unknown.join(" ");
-            format!("{node} could only win an election with votes of {unknown}, whose logs are missing or damaged")
+            format!("{node} could only win an election with votes of {unknown}, {why_unknown}")
         }
         Outcome::Loses => {
             format!("{node} could not win an election: refused by {}, with newer logs", refusals.join(" "))

@@ -16,8 +16,9 @@ use raftctl_inspect::coverage::{Coverage, judge};
 use raftctl_inspect::entry::time_text;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::moment::{EarlierState, FindError, Numbering, Search, Target, find_state, written_at};
+use raftctl_inspect::nodes::Nodes;
 use raftctl_inspect::rescue::Sources;
-use raftctl_inspect::stopped_nodes::{Doubt, StoppedError, StoppedNodes, are_of_etcd, logs_at};
+use raftctl_inspect::stopped_nodes::{Doubt, StoppedError, StoppedNodes, are_of_etcd};
 use raftctl_kv::state_machine::KeyRange;
 use raftctl_node::wall_ms;
 use raftctl_raft::Index;
@@ -28,7 +29,7 @@ use raftctl_transport::identity::Handover;
 
 use crate::Frontend;
 use crate::archives::{Archive, Downloaded, is_cluster_file};
-use crate::log_failures::{archive_failure, logs_in_bundle, replay_failure, walk_failure};
+use crate::log_failures::{archive_failure, logs_in_bundle, not_read, replay_failure, walk_failure};
 use crate::replacer::read_handover;
 
 /// Value of `--program` for a cluster without its program, as in cluster files.
@@ -63,7 +64,7 @@ impl Origin {
             ([place], _)
                 if moment.is_none()
                     && !is_backup_file(place)
-                    && logs_at(place).is_empty()
+                    && Nodes::at(place).logs.is_empty()
                     && may_have_members(place) =>
             {
                 Ok(Origin::Backup)
@@ -226,7 +227,7 @@ pub fn in_directories(
             .fix("omit --at and --before, or add to --from the directory of a node whose log continues it"));
     }
     let mut sources = Vec::new();
-    for source in directories.iter().map(|place| logs_in(place)).collect::<Result<Vec<_>, _>>()?.concat() {
+    for source in directories.iter().map(|place| logs_in(frontend, place)).collect::<Result<Vec<_>, _>>()?.concat() {
         sources.extend(source.with_unrepaired().map_err(|error| walk_failure(&source, &error))?);
     }
     let backup = files.first().map(|file| frontend.read_backup(file)).transpose()?;
@@ -343,7 +344,7 @@ pub fn replay_archive(
 
 /// The identities of the nodes in these places.
 pub fn handovers_in(places: &[PathBuf]) -> Result<Vec<Handover>, Failure> {
-    let sources = places.iter().filter(|place| place.is_dir()).flat_map(|place| logs_at(place));
+    let sources = places.iter().filter(|place| place.is_dir()).flat_map(|place| Nodes::at(place).logs);
     let directories = sources.filter_map(|source| Some(source.data_dir()?.parent()?.to_path_buf()));
     let found: Vec<_> = directories.map(|directory| read_handover(&directory)).collect();
     if let Some(failure) = found.iter().find_map(Found::failure) {
@@ -353,13 +354,28 @@ pub fn handovers_in(places: &[PathBuf]) -> Result<Vec<Handover>, Failure> {
     Ok(found.iter().filter_map(Found::present).cloned().collect())
 }
 
-/// The logs in a directory or a bundle; there is at least one.
-fn logs_in(place: &Path) -> Result<Vec<Source>, Failure> {
+/// The logs in a directory or a bundle; there is at least one. A node that cannot be read may have the only copy of a
+/// write, so only one that has lost its log is passed over.
+fn logs_in(frontend: &dyn Frontend, place: &Path) -> Result<Vec<Source>, Failure> {
     if let Some(bundle) = bundle::open(place).map_err(|error| archive_failure(&error))? {
         return logs_in_bundle(&bundle);
     }
     check_readable(place)?;
-    Some(logs_at(place)).filter(|logs| !logs.is_empty()).ok_or_else(|| {
+    let Nodes { logs, unread, .. } = Nodes::at(place);
+    if let Some(node) = logs.first().filter(|node| node.path != place)
+        && let Some(member) = Sources::find(&[place.to_path_buf()]).members.first()
+    {
+        return Err(Failure::new(Code::Usage, format!("{} has data of raftctl and of etcd", place.display()))
+            .cause(format!("{} is a node, and {} is a member of etcd", node.name(), member.name()))
+            .fix("name only the nodes, or only the members"));
+    }
+    for node in &unread {
+        if logs.is_empty() || !node.has_lost_log() {
+            return Err(walk_failure(&node.source, &node.error));
+        }
+        frontend.alert(&not_read(node));
+    }
+    Some(logs).filter(|logs| !logs.is_empty()).ok_or_else(|| {
         Failure::new(Code::UnknownFormat, format!("there is no node log in {}", place.display()))
             .fix("specify node directories, such as ~/.local/state/raftctl/demo/nodes/n1")
     })

@@ -9,6 +9,7 @@ use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::bundle::Bundle;
 use raftctl_inspect::format::{Format, format_of};
 use raftctl_inspect::log::Source;
+use raftctl_inspect::nodes::{LOST_LOG, Unread, has_lost_log};
 use raftctl_inspect::replay::ReplayError;
 use raftctl_inspect::unreadable::is_unreadable;
 use raftctl_storage::archive::ArchiveError;
@@ -56,6 +57,12 @@ pub fn archive_failure(error: &ArchiveError) -> Failure {
 
 pub fn walk_failure(source: &Source, error: &WalkError) -> Failure {
     match error {
+        WalkError::NotALog { .. } if has_lost_log(source) => {
+            Failure::new(Code::Damaged, format!("the log of {} is missing", source.name())).cause(LOST_LOG).fix(
+                "copy the node again, with its directory data/log; if the node itself lacks that, replace it as in \
+                 docs/emergencies/damaged-node.md",
+            )
+        }
         WalkError::NotALog { path } => not_a_log(source, path).unwrap_or_else(|| {
             Failure::new(Code::UnknownFormat, format!("{} does not contain a log", source.name()))
                 .because(error)
@@ -63,6 +70,11 @@ pub fn walk_failure(source: &Source, error: &WalkError) -> Failure {
         }),
         WalkError::Io { path, source } => cannot_read(path, source),
     }
+}
+
+/// The warning about a node that a command goes on without.
+pub fn not_read(unread: &Unread) -> String {
+    format!("{} was not read: {}", unread.source.name(), unread.finding().explanation)
 }
 
 /// Says what a file is instead of a Raft log; none if that is not known.
@@ -145,7 +157,10 @@ pub fn replay_failure(source: &Source, error: &ReplayError) -> Failure {
         ReplayError::Damaged { damage, reached } => {
             let failure = Failure::new(Code::Damaged, format!("the log of {name} is damaged after entry {reached}"));
             failure.cause(damage.to_string()).fix((
-                format!("add the log of another node, or give up all later writes with --at index:{}", reached.index),
+                format!(
+                    "name a directory that also has a node with that entry, or give up all later writes with --at index:{}",
+                    reached.index
+                ),
                 last_resort(same_command().with("--at", format!("index:{}", reached.index)).implied()),
             ))
         }

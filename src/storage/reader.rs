@@ -14,6 +14,8 @@
 //!
 //! Never writes, takes no lock, and works while a node is writing: a write that is under way then shows as a torn tail.
 
+mod kept_gaps;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::io;
@@ -155,6 +157,7 @@ struct PlannedSegment {
     replaced_by: u64,
     /// Whether the segment was full, so that the markers after its last record belong to the log, too.
     is_complete: bool,
+    follows_gap: bool,
 }
 
 /// Walks a node's directory, its data directory or a copy of one, a bare directory of segments, or a single segment
@@ -315,12 +318,12 @@ impl Walk {
         open: impl FnOnce(Index) -> Box<ForeignItems> + Send + Sync + 'static,
     ) -> Walk {
         let foreign = Foreign { open: Some(Box::new(open)), first: Index(0), items: Box::new(std::iter::empty()) };
-        let segments = segments.into_iter().map(|item| PlannedSegment { item, replaced_by: 0, is_complete: true });
+        let planned = |item| PlannedSegment { item, replaced_by: 0, is_complete: true, follows_gap: false };
         Walk {
             disk,
             log_dir: None,
             known: Known::default(),
-            segments: segments.collect(),
+            segments: segments.into_iter().map(planned).collect(),
             scanner: None,
             expected: None,
             found: VecDeque::new(),
@@ -409,6 +412,7 @@ impl Walk {
     fn enter(&mut self, planned: &PlannedSegment) -> io::Result<()> {
         let SegmentItem { file, header, until, .. } = &planned.item;
         self.found.push_back(Item::Segment(planned.item.clone()));
+        self.expected.take_if(|_| planned.follows_gap);
         if until.is_some_and(|until| until < header.first) {
             let handle = self.disk.open(file)?;
             let offset = SEGMENT_HEADER_BYTES as u64;
@@ -551,7 +555,9 @@ impl Walk {
     /// or may have been created since the walk began.
     fn missing_successor(&mut self, planned: &PlannedSegment, marker: &Marker) -> io::Result<()> {
         let next = planned.item.header.sequence + 1;
-        let Some(log_dir) = &self.log_dir else {
+        // The kept segments continue in the log, which is another directory.
+        let is_kept = |dir: &PathBuf| std::path::absolute(dir).is_ok_and(|dir| dir.ends_with(layout::files::KEPT.name));
+        let Some(log_dir) = self.log_dir.as_ref().filter(|dir| !is_kept(dir)) else {
             return self.finish(|_| ());
         };
         let names = self.disk.list(log_dir)?;
@@ -742,7 +748,7 @@ fn plan(items: Vec<SegmentItem>) -> VecDeque<PlannedSegment> {
         let is_complete = successor
             .is_some_and(|next| next.cause == Cause::Rolled && cut.is_some_and(|(from, _)| from == next.first));
         let replaced_by = cut.map_or(0, |(_, sequence)| sequence);
-        planned.push_front(PlannedSegment { item, replaced_by, is_complete });
+        planned.push_front(PlannedSegment { item, replaced_by, is_complete, follows_gap: false });
         if cut.is_none_or(|(from, _)| header.first <= from) {
             cut = Some((header.first, header.sequence));
         }
@@ -755,7 +761,7 @@ impl PlannedSegment {
     /// A segment of which nothing counts.
     fn dead(mut item: SegmentItem, replaced_by: u64) -> PlannedSegment {
         item.until = Some(Index(0));
-        PlannedSegment { item, replaced_by, is_complete: false }
+        PlannedSegment { item, replaced_by, is_complete: false, follows_gap: false }
     }
 }
 

@@ -9,8 +9,8 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::format::{Format, format_of};
 use raftctl_inspect::identify::{Finding, IdentifyError, identify_with_progress};
 use raftctl_inspect::log::Source;
+use raftctl_inspect::nodes::Nodes;
 use raftctl_inspect::rescue::Sources;
-use raftctl_inspect::stopped_nodes::logs_at;
 use raftctl_recovery::log_failures::{AFTER_DAMAGE, archive_failure, unusable_file};
 use raftctl_storage::disk::RealDisk;
 
@@ -168,7 +168,7 @@ fn print(context: &Context, findings: &[Finding]) -> Result<(), Failure> {
 }
 
 /// What is at a path. A directory that is nothing by itself stands for the members of etcd below it, or else for its
-/// entries, if one of them holds data.
+/// nodes and other entries, if one of them holds data.
 fn identify_all(path: &Path, progress: &dyn Fn(u64)) -> Result<Vec<Finding>, IdentifyError> {
     let error = match identify_one(path, progress) {
         Err(error @ IdentifyError::Foreign { .. }) if path.is_dir() => error,
@@ -179,27 +179,29 @@ fn identify_all(path: &Path, progress: &dyn Fn(u64)) -> Result<Vec<Finding>, Ide
         let others = unused.into_iter().map(|one| Ok(Finding::new(Path::new(&one.path), "other", one.reason)));
         return members.iter().map(|member| identify_one(&member.path, progress)).chain(others).collect();
     }
-    // A copy of a cluster may have only its nodes.
-    let nodes = path.join("nodes");
-    let mut entries = children(if nodes.is_dir() && !logs_at(&nodes).is_empty() { &nodes } else { path });
-    if !entries.iter().any(|entry| holds_data(entry)) {
+    let nodes: Vec<PathBuf> = Nodes::at(path).sources().map(|node| node.path.clone()).filter(|it| it != path).collect();
+    let mut entries = children(path);
+    if nodes.is_empty() && !entries.iter().any(|entry| holds_data(entry)) {
         return Err(error);
     }
+    entries.retain(|entry| !nodes.iter().any(|node| node.starts_with(entry)));
     let omitted = Finding::omit_excess(path, &mut entries);
     // Among backups, an unknown file may be a damaged one. Beside nodes, it is just another file.
-    let has_nodes = entries.iter().any(|entry| is_node(entry));
-    let identify = |entry: &PathBuf| match identify_entry(entry, progress) {
-        found if has_nodes && found.kind == "foreign" => Finding::new(entry, "other", found.about),
-        found => found,
+    let identify = |entry: &PathBuf| {
+        if entry.exists() && !entry.is_file() && !holds_data(entry) {
+            return Finding::new(entry, "other", "a directory or a special file; name it to inspect it");
+        }
+        match identify_entry(entry, progress) {
+            found if !nodes.is_empty() && found.kind == "foreign" => Finding::new(entry, "other", found.about),
+            found => found,
+        }
     };
-    Ok(entries.iter().map(identify).chain(omitted).collect())
+    let of_nodes = nodes.iter().map(|node| identify_entry(node, progress));
+    Ok(of_nodes.chain(entries.iter().map(identify)).chain(omitted).collect())
 }
 
-/// An entry of a directory of backups. What cannot be identified is a finding too, so that the rest is shown.
+/// A node or an entry of a directory. What cannot be identified is a finding too, so that the rest is shown.
 fn identify_entry(path: &Path, progress: &dyn Fn(u64)) -> Finding {
-    if path.exists() && !path.is_file() && !holds_data(path) {
-        return Finding::new(path, "other", "a directory or a special file; name it to inspect it");
-    }
     match identify_one(path, progress) {
         Ok(finding) => finding,
         Err(IdentifyError::Foreign { .. }) => Finding::foreign(path),
@@ -218,18 +220,14 @@ fn identify_one(path: &Path, progress: &dyn Fn(u64)) -> Result<Finding, Identify
     }
 }
 
-/// Whether a path is a segment, a snapshot, the folder of an archive, or a directory with the log of a node.
+/// Whether a path is a segment, a snapshot, or the folder of an archive.
 fn holds_data(path: &Path) -> bool {
     // Opening a pipe or a device could block.
     if path.is_file() {
         matches!(format_of(&RealDisk, path), Some(Format::Segment | Format::Snapshot))
     } else {
-        path.is_dir() && (is_node(path) || matches!(archive::identify(path), Ok(Some(_))))
+        path.is_dir() && matches!(archive::identify(path), Ok(Some(_)))
     }
-}
-
-fn is_node(path: &Path) -> bool {
-    Source::at(path).data_dir().is_some_and(|data| data.starts_with(path))
 }
 
 fn children(directory: &Path) -> Vec<PathBuf> {
@@ -244,8 +242,9 @@ fn bytes_to_read(path: &Path) -> u64 {
     if !path.is_dir() {
         return path.metadata().map_or(0, |metadata| metadata.len());
     }
-    let logs = children(&path.join("nodes")).into_iter().chain([path.to_path_buf()]).map(Source::at);
-    logs.map(|log| log.length_bytes() + log.snapshot_bytes()).sum()
+    let nodes = Nodes::at(path).logs;
+    let logs = if nodes.is_empty() { vec![Source::at(path)] } else { nodes };
+    logs.iter().map(|log| log.length_bytes() + log.snapshot_bytes()).sum()
 }
 
 /// An argument without `/` or `.` is the name of a node, unless a file has this name.

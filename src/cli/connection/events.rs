@@ -74,8 +74,7 @@ fn no_events_failure(standing: &BTreeMap<String, Standing>) -> Failure {
     match refusal {
         Some(because) => remote::failure("the request for events", &ClientError::Forbidden { because }),
         None => Failure::new(Code::NoEffect, "no node answers")
-            .cause("events are kept by the nodes, in memory")
-            .fix((raftctl("cluster logs"), " shows what nodes that are down have logged")),
+            .fix(("read their directories, or copies of them: ", raftctl("events").with("DIR"))),
     }
 }
 

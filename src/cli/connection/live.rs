@@ -72,6 +72,11 @@ impl Times {
         Times { boot: jiff::Timestamp::now().checked_sub(up).unwrap_or(jiff::Timestamp::UNIX_EPOCH) }
     }
 
+    /// For records from the files of nodes.
+    pub(crate) fn since_1970() -> Times {
+        Times { boot: jiff::Timestamp::UNIX_EPOCH }
+    }
+
     pub(crate) fn of(&self, at_us: u64) -> jiff::Timestamp {
         let since = jiff::SignedDuration::from_micros(i64::try_from(at_us).unwrap_or(i64::MAX));
         self.boot.checked_add(since).unwrap_or(jiff::Timestamp::MAX)

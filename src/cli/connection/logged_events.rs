@@ -1,4 +1,4 @@
-//! For commands that read events from the logs of nodes: the time of an event, and the error if no log can be read.
+//! Reads events from the logs of nodes, and says what they lack.
 
 use std::path::{Path, PathBuf};
 
@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_inspect::node_logs::{NodeLogs, NodeLogsError, rotated_by_others};
+use raftctl_inspect::node_logs::{self, NodeLogs, NodeLogsError, rotated_by_others};
 use raftctl_recovery::log_failures::archive_failure;
 use raftctl_storage::layout;
 
@@ -29,10 +29,40 @@ fn listed(files: &[PathBuf]) -> String {
     names.join(" ") + &if more > 0 { format!(" and {more} more") } else { String::new() }
 }
 
-/// The warning about compressed logs that were not read; none if there are none.
-pub fn compressed_warning(found: &NodeLogs) -> Option<String> {
-    let files = Some(&found.compressed).filter(|files| !files.is_empty())?;
-    Some(format!("events may be missing; unpack these compressed logs, which were not read: {}", listed(files)))
+/// One sentence for each part of the logs that was not read.
+pub fn omissions(found: &NodeLogs) -> Vec<String> {
+    let unread = |(path, error): &(PathBuf, _)| format!("the events of {} are missing: {error}", path.display());
+    let mut sentences: Vec<String> = found.unread.iter().map(unread).collect();
+    if found.is_partial {
+        sentences.push(format!("there are more than {0} logs, and only {0} were read", node_logs::FILES_MAX));
+    }
+    if !found.compressed.is_empty() {
+        let files = listed(&found.compressed);
+        sentences.push(format!("events may be missing; unpack these compressed logs, which were not read: {files}"));
+    }
+    sentences
+}
+
+/// Reads the logs at these places, and warns of what was left out or corrected.
+pub fn read_logs(context: &Context, places: &[PathBuf]) -> Result<NodeLogs, Failure> {
+    let found = node_logs::read(places).map_err(|error| logs_failure(places, &error))?;
+    omissions(&found).into_iter().for_each(|sentence| context.printer.alert(sentence));
+    for (node, by_us) in &found.logged.moved {
+        let (seconds, way) = (by_us.unsigned_abs() as f64 / 1e6, if *by_us > 0 { "behind" } else { "ahead of" });
+        context.printer.warning(format_args!(
+            "the clock of {node} was about {seconds:.1} s {way} the others; its times are corrected here"
+        ));
+    }
+    Ok(found)
+}
+
+/// The error with which a command ends that has read the events of only some nodes.
+pub fn incomplete_failure(found: &NodeLogs) -> Option<Failure> {
+    let failure = Failure::new(Code::Unreadable, "the events are incomplete");
+    let is_incomplete = !found.unread.is_empty() || found.is_partial;
+    is_incomplete.then(|| {
+        failure.cause(omissions(found).swap_remove(0)).fix("fix the cause, or name the directories of the other nodes")
+    })
 }
 
 /// Names the rotated logs in the directories of nodes, for a command that reads only `node.log` and `node.log.1`.
@@ -51,6 +81,9 @@ pub fn logs_failure(places: &[PathBuf], error: &NodeLogsError) -> Failure {
         NodeLogsError::NoLogs => Failure::new(Code::UnknownFormat, format!("{shown} contains no node logs"))
             .because(error)
             .fix(("use a file that `", raftctl("bundle"), "` created, or node logs; unpack compressed logs first")),
+        NodeLogsError::Clusters(_) => Failure::new(Code::OtherCluster, format!("{shown} is not one cluster"))
+            .because(error)
+            .fix("name a directory with the nodes of one cluster"),
         _ => Failure::new(Code::Unreadable, format!("cannot read {shown}")).because(error),
     }
 }

@@ -13,10 +13,11 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::bundle::{self, Bundle};
 use raftctl_inspect::format::has_name_of_process_log;
 use raftctl_inspect::log::Source;
+use raftctl_inspect::nodes::Nodes;
 use raftctl_inspect::rescue::Sources;
-use raftctl_inspect::stopped_nodes::logs_at;
 use raftctl_inspect::unreadable::is_unreadable;
 use raftctl_recovery::log_failures::{archive_failure, damaged, logs_in_bundle};
+use raftctl_storage::layout;
 use raftctl_storage::reader::Damage;
 
 use crate::Context;
@@ -24,24 +25,50 @@ use crate::targets::selection;
 
 /// The logs that NODE|PATH arguments name: one with `/` or `.` is a path, others are nodes of the selected local
 /// cluster. A bundle or a directory stands for all nodes in it, and no argument for all nodes of that cluster.
-pub fn sources(context: &Context, arguments: &[OsString]) -> Result<Vec<Source>, Failure> {
+pub fn sources(context: &Context, arguments: &[OsString]) -> Result<Nodes, Failure> {
     if arguments.is_empty() {
-        let (cluster, _) = selection::local_cluster(context)?;
-        let nodes = selection::nodes(&cluster)?;
-        if nodes.is_empty() {
-            return Err(Failure::new(Code::UnknownNode, format!("{} has no nodes on this machine", cluster.name))
-                .fix("specify the directory of a node, or a bundle"));
-        }
-        return Ok(nodes.into_iter().map(|node| Source::of_node(node.name, node.directory)).collect());
+        return local_nodes(context);
     }
-    let named = arguments.iter().map(|argument| match bundle_in(argument)? {
-        Some(bundle) => logs_in_bundle(&bundle),
-        None => node_or_directory(context, argument)
-            .map(|source| nodes_below(&source).unwrap_or_else(|| members_below(source))),
-    });
-    let sources = named.collect::<Result<Vec<_>, Failure>>()?.concat();
-    warn_of_redaction(context, &sources);
-    Ok(sources)
+    let mut nodes = Nodes::default();
+    for argument in arguments {
+        nodes.extend(match bundle_in(argument)? {
+            Some(bundle) => Nodes::of(logs_in_bundle(&bundle)?),
+            None => {
+                // A directory that is closed must not hide the others.
+                let is_one_of_several = arguments.len() > 1 && is_path(argument) && Path::new(argument).is_dir();
+                let source = match node_or_directory(context, argument) {
+                    Err(_) if is_one_of_several => Source::at(argument),
+                    source => source?,
+                };
+                match nodes_below(&source) {
+                    Some(mut nodes) => {
+                        nodes.logs.extend(Sources::find(std::slice::from_ref(&source.path)).members);
+                        nodes
+                    }
+                    None => Nodes::of(members_below(source)),
+                }
+            }
+        });
+    }
+    warn_of_redaction(context, &nodes.logs);
+    Ok(nodes)
+}
+
+fn local_nodes(context: &Context) -> Result<Nodes, Failure> {
+    let (cluster, _) = selection::local_cluster(context)?;
+    let mut all: Vec<Source> =
+        selection::nodes(&cluster)?.into_iter().map(|node| Source::of_node(node.name, node.directory)).collect();
+    // The cluster knows its nodes by their settings, which may be lost or closed. Former nodes have a dot in their names.
+    let without_settings = |source: &Source| {
+        let name = source.path.file_name()?.to_str().filter(|name| !name.contains('.'))?;
+        (!layout::node_file(&source.path).is_file()).then(|| Source::of_node(name, &source.path))
+    };
+    all.extend(Nodes::at(&cluster.directory.join("nodes")).sources().filter_map(without_settings));
+    if all.is_empty() {
+        return Err(Failure::new(Code::UnknownNode, format!("{} has no nodes on this machine", cluster.name))
+            .fix("specify the directory of a node, or a bundle"));
+    }
+    Ok(Nodes::of(all))
 }
 
 /// The log that one NODE|PATH argument names, for commands that use only one log.
@@ -88,13 +115,14 @@ pub fn is_whole_cluster(context: &Context, argument: &OsString) -> Result<bool, 
 pub fn logs_around(source: &Source) -> Vec<Source> {
     let data = source.data_dir().filter(|_| source.node.is_none() && !source.is_bundled());
     let nodes = data.as_deref().and_then(|data| data.parent()?.parent()).filter(|above| above.ends_with("nodes"));
-    nodes.map(logs_at).unwrap_or_default()
+    nodes.map(|nodes| Nodes::at(nodes).logs).unwrap_or_default()
 }
 
 /// The nodes in a directory that is no log itself, such as a copy of a cluster.
-fn nodes_below(source: &Source) -> Option<Vec<Source>> {
-    let is_folder = source.node.is_none() && source.path.is_dir() && !source.is_of_etcd() && source.walk().is_err();
-    is_folder.then(|| logs_at(&source.path)).filter(|logs| logs.iter().any(|log| log != source))
+fn nodes_below(source: &Source) -> Option<Nodes> {
+    let nodes = (source.node.is_none() && source.path.is_dir()).then(|| Nodes::at(&source.path))?;
+    let has_others = nodes.sources().any(|node| node != source);
+    (has_others && (!nodes.logs.is_empty() || members_below(source.clone()) == [source.clone()])).then_some(nodes)
 }
 
 /// Prints what the readers of a log have skipped or doubted.
@@ -107,7 +135,7 @@ pub fn logs_beside(context: &Context, source: &Source) -> Vec<Source> {
     let all = if source.is_bundled() {
         bundle::open(&source.path).ok().flatten().map(|bundle| bundle.logs())
     } else {
-        source.node.as_ref().and_then(|_| sources(context, &[]).ok())
+        source.node.as_ref().and_then(|_| Some(sources(context, &[]).ok()?.sources().cloned().collect()))
     };
     let all = all.filter(|all| all.iter().any(|log| log.name() == source.name()));
     all.into_iter().flatten().filter(|log| log.name() != source.name()).collect()

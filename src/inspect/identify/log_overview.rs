@@ -19,6 +19,7 @@ use crate::entry::ConfigView;
 use crate::last_entries::LastEntries;
 use crate::log::{Progress, Source, watch};
 use crate::log_end::LogEnd;
+use crate::nodes::LOST_LOG;
 use crate::picture::{SegmentMapBuilder, SegmentPicture};
 use crate::stat::{Counter, LogStat};
 use crate::unreadable::is_unreadable;
@@ -106,6 +107,9 @@ impl LogOverview {
         match error {
             WalkError::Io { path, source } if source.kind() != io::ErrorKind::NotFound => {
                 LogOverview { unreadable: vec![Finding::unreadable(&path, &source)], ..LogOverview::default() }
+            }
+            WalkError::NotALog { path } => {
+                LogOverview { damage: vec![format!("{}: {LOST_LOG}", path.display())], ..LogOverview::default() }
             }
             missing => LogOverview { damage: vec![missing.to_string()], ..LogOverview::default() },
         }

@@ -3,6 +3,7 @@
 mod bench;
 mod bundle;
 mod check;
+mod copies;
 mod events;
 mod explain;
 mod inspection;

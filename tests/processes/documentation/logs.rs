@@ -25,9 +25,17 @@ fn logs_are_searched_counted_exported_and_imported_as_their_page_shows() {
     let mut reader = home.reader();
     reader.ok(&format!("printf 'cluster: demo\\nnodes: 3\\n{STEADY}\\n' > demo.yaml"));
     reader.ok("raftctl cluster up -d demo.yaml");
+    reader.replacements.push(("~/.local/state/raftctl".into(), "$RAFTCTL_HOME".into()));
     reader.follow(
         "docs/operate/inspect-logs.md",
-        &["## When did", "## Did a request", "## What has filled", "## Export and import", "## What is this file"],
+        &[
+            "## When did",
+            "## Did a request",
+            "## What has filled",
+            "## Export and import",
+            "## What is this file",
+            "## What happened",
+        ],
     );
 }
 

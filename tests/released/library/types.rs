@@ -210,15 +210,15 @@ fields! {
     inspect::entry::CommandView { op key value by expect_value expect_revision expect_absent ttl_ms base64 }
     inspect::entry::ConditionView { key value revision version exists base64 }
     inspect::entry::ConfigView { joint members }
-    inspect::entry::EntryView { node index term time kind says command transaction session serial config payload_bytes
-        file offset }
+    inspect::entry::EntryView { node index term time kind says op command transaction session serial config
+        payload_bytes file offset }
     inspect::entry::MemberView { name id role address }
     inspect::entry::Place<'static> { node file offset }
     inspect::entry::TransactionView { conditions then otherwise }
     inspect::export::ExportEnd { entries complete }
     inspect::export::ExportHeader { cluster_id node_id before_index before_term before_check commit }
     inspect::export::ExportedEntry { index term kind code wall_ms check payload says }
-    inspect::filter::Filter { index term kinds key prefix session since_ms until_ms size_bytes text }
+    inspect::filter::Filter { index term kinds key prefix session author since_ms until_ms size_bytes text }
     inspect::identify::Finding { path kind about facts damage picture inside }
     inspect::log::SegmentName { path sequence first }
     inspect::log::SnapshotName { path last }

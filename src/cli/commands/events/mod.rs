@@ -14,6 +14,7 @@ use crate::base::facts;
 use crate::base::files::check_output_file;
 use crate::connection::events::{past, refuse_if_denied, view};
 use crate::connection::live::{LiveRecords, Times};
+use crate::connection::logged_events::{document_time, incomplete_failure, read_logs};
 use crate::connection::recording::{self, Recording};
 use crate::connection::remote;
 use crate::entry::completions;
@@ -32,11 +33,19 @@ Examples:
   raftctl events -f -o json
   raftctl events --until 'became-leader term>7' --timeout 10s
   raftctl events -f --flow --story failover.story
+  raftctl events ./copy-of-data --what became-leader
 
-Elections, votes, membership changes, snapshots and faults, in chronological order. Each node keeps its newest 4,096
-events since it was started. --until waits for the next matching event; with --since, one that has already happened
-counts too. Exits with 5 if it does not happen within --timeout.")]
+Elections, votes, membership changes, snapshots and faults, in chronological order. A running node reports its newest
+4,096 events since it was started. --until waits for the next matching event; with --since, one that has already
+happened counts too. Exits with 5 if it does not happen within --timeout.
+
+With a PATH, and for a stopped local cluster, the events come from the files of the nodes. If those of a node cannot be
+read, it prints the others, and exits with 2.")]
 pub struct Args {
+    /// Directories with nodes, bundles, or logs of nodes [default: the selected cluster]
+    #[arg(value_name = "PATH", value_hint = clap::ValueHint::AnyPath, conflicts_with_all = ["follow", "flow"])]
+    pub paths: Vec<PathBuf>,
+
     /// Keep printing new events until interrupted
     #[arg(short, long)]
     pub follow: bool,
@@ -81,8 +90,15 @@ fn names() -> Vec<CompletionCandidate> {
 pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     arguments.story.iter().try_for_each(|path| check_output_file(path, arguments.force))?;
     context.printer.check_span(arguments.since, None);
-    let title = selection::target(context)?.name.unwrap_or_else(|| "A cluster".to_owned());
-    let mut listing = Listing::new(context, arguments, &title);
+    if !arguments.paths.is_empty() {
+        return from_files(context, arguments, &arguments.paths);
+    }
+    let target = selection::target(context)?;
+    let waits = arguments.follow || arguments.until.is_some();
+    if let Some(stopped) = target.cluster.filter(|cluster| !waits && !selection::is_running(cluster)) {
+        return from_files(context, arguments, &[stopped.directory]);
+    }
+    let mut listing = Listing::new(context, arguments, target.name.as_deref().unwrap_or("A cluster"));
     let outcome = remote::block_on(async {
         let closeness = match (arguments.flow, &arguments.story) {
             (true, _) => Closeness::Details,
@@ -101,6 +117,28 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     context.printer.combined(outcome, recording::save(context, path, &story.finish()).err())
 }
 
+fn from_files(context: &Context, arguments: &Args, places: &[PathBuf]) -> Result<Exit, Failure> {
+    let mut found = read_logs(context, places)?;
+    let logged = &mut found.logged;
+    if let Some(node) = &arguments.node {
+        if !logged.nodes.contains(node) {
+            return Err(Failure::new(Code::UnknownNode, format!("these files have no events of {node}"))
+                .fix(format!("use one of: {}", logged.nodes.join(" "))));
+        }
+        logged.records.retain(|record| record.what.node() == Some(node));
+    }
+    let listing = Listing { context, arguments, times: Times::since_1970(), story: None };
+    let has_happened = listing.print_past(&logged.records)?;
+    if let Some(path) = &arguments.story {
+        let began = document_time(logged.records.first().map_or(0, |record| record.at_us));
+        recording::save(context, path, &logged.story(found.cluster.as_deref().unwrap_or("A cluster"), began))?;
+    }
+    let never =
+        || Failure::new(Code::EventTimeout, "these files have no such event").fix("omit --until to see all events");
+    let failure = incomplete_failure(&found).or_else(|| (arguments.until.is_some() && !has_happened).then(never));
+    failure.map_or(Ok(Exit::Done), Err)
+}
+
 /// The state of the output.
 struct Listing<'a> {
     context: &'a Context,
@@ -117,25 +155,12 @@ impl<'a> Listing<'a> {
 
     /// Prints past events, and then new ones as long as they are wanted.
     async fn fill(&mut self, live: &mut LiveRecords) -> Result<Exit, Failure> {
-        let Args { follow, since, until, count, .. } = self.arguments;
+        let Args { follow, since, until, .. } = self.arguments;
         let past = past(self.context, live, *follow || until.is_some()).await?;
         past.iter().for_each(|record| self.record(record));
         // Without `--since`, only a new event can end the wait of `--until`, so past events are skipped.
-        if until.is_none() || since.is_some() {
-            let mut shown = past.iter().enumerate().filter(|(_, record)| self.is_shown(record));
-            let first = match count {
-                Some(count) if !follow => shown.nth_back(usize::try_from(count - 1).unwrap_or(usize::MAX)),
-                _ => None,
-            };
-            let first = first.map_or(0, |(place, _)| place);
-            for record in &past[first..] {
-                if self.is_shown(record) {
-                    self.print(record)?;
-                }
-                if self.is_awaited(record) {
-                    return Ok(Exit::Done);
-                }
-            }
+        if (until.is_none() || since.is_some()) && self.print_past(&past)? {
+            return Ok(Exit::Done);
         }
         if !follow && until.is_none() {
             return Ok(Exit::Done);
@@ -151,6 +176,22 @@ impl<'a> Listing<'a> {
                     .fix("use a longer --timeout, or --since if it may have happened already")),
             },
         }
+    }
+
+    /// Returns whether the awaited event is among them, which ends the list.
+    fn print_past(&self, past: &[Record]) -> Result<bool, Failure> {
+        let mut shown = past.iter().enumerate().filter(|(_, record)| self.is_shown(record));
+        let count = self.arguments.count.filter(|_| !self.arguments.follow);
+        let first = count.and_then(|count| shown.nth_back(usize::try_from(count - 1).unwrap_or(usize::MAX)));
+        for record in &past[first.map_or(0, |(place, _)| place)..] {
+            if self.is_shown(record) {
+                self.print(record)?;
+            }
+            if self.is_awaited(record) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     async fn follow(&mut self, live: &mut LiveRecords) -> Result<Exit, Failure> {
@@ -175,7 +216,7 @@ impl<'a> Listing<'a> {
     }
 
     fn is_in_time(&self, record: &Record) -> bool {
-        self.arguments.since.is_none_or(|since| self.times.of(record.at_us) >= since)
+        self.arguments.since.is_none_or(|since| self.times.of(record.happened_us()) >= since)
     }
 
     fn is_shown(&self, record: &Record) -> bool {
@@ -191,10 +232,10 @@ impl<'a> Listing<'a> {
     }
 
     fn print(&self, record: &Record) -> Result<(), Failure> {
-        let Some(view) = view(record, format!("{:.6}", self.times.of(record.at_us))) else { return Ok(()) };
+        let Some(view) = view(record, format!("{:.6}", self.times.of(record.happened_us()))) else { return Ok(()) };
         let printer = &self.context.printer;
         if printer.is_table() {
-            let (time, node) = (format!("{:.3}", self.times.of(record.at_us)), view.node.unwrap_or("–"));
+            let (time, node) = (format!("{:.3}", self.times.of(record.happened_us())), view.node.unwrap_or("–"));
             let style = style(view.event);
             printer.line_with(&format!("{time}  {node}  "), &format!("{style}{}{style:#}", view.text))
         } else {
@@ -232,6 +273,7 @@ mod tests {
     fn an_event_that_is_not_shown_ends_the_wait_for_it() {
         let context = Context::new(GlobalArguments::default(), Environment::default());
         let arguments = Args {
+            paths: Vec::new(),
             follow: false,
             since: None,
             node: None,

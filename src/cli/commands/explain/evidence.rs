@@ -14,7 +14,7 @@ use serde::Serialize;
 use crate::Context;
 use crate::connection::events::{self, EventView};
 use crate::connection::live::{LiveRecords, Times};
-use crate::connection::logged_events::{compressed_warning, document_time, logs_failure, time};
+use crate::connection::logged_events::{document_time, logs_failure, omissions, read_logs, time};
 use crate::connection::remote;
 use crate::targets::selection;
 use crate::terminal::output::{Cell, Table};
@@ -41,7 +41,7 @@ impl Evidence {
     pub(super) fn gather(context: &Context, places: &[PathBuf]) -> Result<Evidence, Failure> {
         let records = match places {
             [] => of_cluster(context)?,
-            places => read_logs(context, places)?,
+            places => read_logs(context, places)?.logged.records,
         };
         Ok(Evidence { records })
     }
@@ -143,7 +143,7 @@ fn read_local_logs(context: &Context, directory: &Path, is_running: bool) -> Res
     let places = [directory.to_owned()];
     match node_logs::read(&places) {
         Ok(found) => {
-            compressed_warning(&found).into_iter().for_each(|warning| context.printer.warning(warning));
+            omissions(&found).into_iter().for_each(|warning| context.printer.warning(warning));
             Ok(found.logged.records)
         }
         Err(NodeLogsError::NoLogs) => Ok(Vec::new()),
@@ -170,25 +170,6 @@ fn events_in_memory(context: &Context, is_here: bool) -> Result<Vec<Record>, Fai
         record.at(at_us)
     };
     Ok(records.into_iter().map(by_clock).collect())
-}
-
-fn read_logs(context: &Context, places: &[PathBuf]) -> Result<Vec<Record>, Failure> {
-    let found = node_logs::read(places).map_err(|error| logs_failure(places, &error))?;
-    if found.is_partial {
-        let most = node_logs::FILES_MAX;
-        context
-            .printer
-            .warning(format_args!("there are more than {most} logs, and only {most} were read; specify fewer"));
-    }
-    compressed_warning(&found).into_iter().for_each(|warning| context.printer.warning(warning));
-    let logged = found.logged;
-    for (node, by_us) in &logged.moved {
-        let (seconds, way) = (by_us.unsigned_abs() as f64 / 1e6, if *by_us > 0 { "behind" } else { "ahead of" });
-        context.printer.warning(format_args!(
-            "the clock of {node} was about {seconds:.1} s {way} the others; its times are corrected here"
-        ));
-    }
-    Ok(logged.records)
 }
 
 #[cfg(test)]

@@ -20,6 +20,7 @@ use super::answer_condition::{AnswerCondition, EXAMPLES};
 use super::program::{AnswerView, AnsweredCall, ReadRequest, Run, answer_text};
 use super::reading::Reading;
 use super::state::effect;
+use super::unread::UnreadNodes;
 use crate::Context;
 use crate::base::facts;
 use crate::terminal::output::object;
@@ -56,16 +57,23 @@ pub struct Args {
     pub request: ReadRequest,
 }
 
-pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
+pub(super) fn run(context: &Context, unread: &UnreadNodes, arguments: Args) -> Result<Exit, Failure> {
     if arguments.request.read.is_some() {
-        return search_answers(context, &arguments);
+        return search_answers(context, unread, &arguments);
     }
     let condition = condition(&arguments.until)?;
-    let reading = Reading::one(context, arguments.source.as_ref(), &Filter::default())?;
+    let reading = Reading::one(context, unread, arguments.source.as_ref(), &Filter::default())?;
     let source = reading.source();
     let progress = Progress::new(context, format!("applying {}", source.name()), length_bytes(source, Begin::Early));
-    let answer =
-        bisect(source, &condition, &|bytes| progress.advance(bytes)).map_err(|error| replay_failure(source, &error))?;
+    let answer = bisect(source, &condition, &|bytes| progress.advance(bytes)).map_err(|error| {
+        let failure = replay_failure(source, &error);
+        // The usual advice is --at, which this command lacks.
+        if failure.code == Code::Damaged {
+            failure.fix("name a directory that also has an intact node")
+        } else {
+            failure
+        }
+    })?;
     drop(progress);
     let committed = check_search(&reading, answer.from, answer.to, answer.found.is_some());
     let text = arguments.until.to_string_lossy().into_owned();
@@ -107,11 +115,11 @@ struct FoundCall {
 }
 
 /// Sends the read request to the program after each call, until the answer meets the condition.
-fn search_answers(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
+fn search_answers(context: &Context, unread: &UnreadNodes, arguments: &Args) -> Result<Exit, Failure> {
     let text = arguments.until.to_string_lossy().into_owned();
     let condition = AnswerCondition::parse(&text)
         .ok_or_else(|| Failure::new(Code::Usage, format!("`{text}` is not a condition on an answer")).fix(EXAMPLES))?;
-    let reading = Reading::one(context, arguments.source.as_ref(), &Filter::default())?;
+    let reading = Reading::one(context, unread, arguments.source.as_ref(), &Filter::default())?;
     let source = reading.source();
     let progress =
         Progress::new(context, format!("asking the program of {}", source.name()), length_bytes(source, Begin::Early));

@@ -12,6 +12,7 @@ use raftctl_recovery::log_failures::walk_failure;
 use raftctl_storage::reader::Damage;
 
 use super::name;
+use super::unread::UnreadNodes;
 use crate::Context;
 use crate::base::facts;
 use crate::targets::log_source::{damage_failure, print_warnings, sources};
@@ -41,11 +42,11 @@ pub struct Args {
     pub sources: Vec<OsString>,
 }
 
-pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
-    let sources = sources(context, &arguments.sources)?;
+pub(super) fn run(context: &Context, unread: &UnreadNodes, arguments: Args) -> Result<Exit, Failure> {
+    let sources = unread.logs_of(context, &sources(context, &arguments.sources)?)?;
     if sources.len() < 2 {
-        return Err(Failure::new(Code::Usage, "nothing to compare with a single log")
-            .fix("compare at least two logs, or a bundle"));
+        let alone = Failure::new(Code::Usage, "nothing to compare with a single log");
+        return Err(unread.failure().unwrap_or_else(|| alone.fix("compare at least two logs, or a bundle")));
     }
     let progress = Progress::new(context, "comparing", sources.iter().map(Source::length_bytes).sum());
     let (diff, damage) = diff(&sources, &|bytes| progress.advance(bytes)).map_err(|error| refusal(&sources, &error))?;

@@ -18,6 +18,7 @@ use raftctl_storage::segment::SegmentHeader;
 
 use super::conclude;
 use super::reading::Reading;
+use super::unread::UnreadNodes;
 use crate::Context;
 use crate::base::arguments::{OutputFormat, Range, range};
 use crate::base::facts;
@@ -47,12 +48,12 @@ pub struct Args {
     pub index: Option<Range>,
 }
 
-pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
+pub(super) fn run(context: &Context, unread: &UnreadNodes, arguments: Args) -> Result<Exit, Failure> {
     if context.printer.format() == OutputFormat::Yaml {
         return Err(Failure::new(Code::Usage, "exports are always JSON Lines").fix("omit -o yaml"));
     }
     let filter = Filter { index: arguments.index.map(|range| (range.first, range.last)), ..Filter::default() };
-    let reading = Reading::one(context, arguments.source.as_ref(), &filter)?;
+    let reading = Reading::one(context, unread, arguments.source.as_ref(), &filter)?;
     let source = reading.source();
     if source.is_of_etcd() {
         return Err(Failure::new(Code::UnknownFormat, format!("{} contains an etcd log", source.name()))

@@ -38,6 +38,10 @@ pub struct Filters {
     #[arg(long, value_name = "SESSION", value_parser = session, help_heading = "Filters")]
     pub session: Option<String>,
 
+    /// Show only writes of this identity, as in the column AUTHOR
+    #[arg(long, value_name = "NAME", help_heading = "Filters")]
+    pub author: Option<String>,
+
     /// Show only entries written since this time or age, such as 10m
     #[arg(long, value_name = "TIME", value_parser = span_end, help_heading = "Filters")]
     pub since: Option<jiff::Timestamp>,
@@ -78,6 +82,7 @@ impl Filters {
             key: self.key.clone().map(OsString::into_vec),
             prefix: self.prefix.clone().map(OsString::into_vec),
             session: self.session.clone(),
+            author: self.author.clone(),
             since_ms: self.since.map(millis),
             until_ms: self.until.map(millis),
             size_bytes: self.size.map(ends),

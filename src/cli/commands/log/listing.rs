@@ -12,7 +12,7 @@ use raftctl_inspect::certainty::Certainty;
 use raftctl_inspect::configs::ConfigChanges;
 use raftctl_inspect::entry::{EntryView, attaches_lease, author_of};
 use raftctl_inspect::filter::Filter;
-use raftctl_inspect::lines::{self, ENTRY_SCHEMA, KeysOf, USUAL_LINE_BYTES, WithOutcome};
+use raftctl_inspect::lines::{self, Columns, ENTRY_SCHEMA, KeysOf, USUAL_LINE_BYTES, WithOutcome};
 use raftctl_inspect::log::{Source, StoredEntry, meter, read_entry};
 use raftctl_inspect::reader::{Event, Gap, Reader};
 use raftctl_kv::codec::{Kind, RecordHeader};
@@ -27,7 +27,7 @@ use super::outcomes::{Outcome, Outcomes, SHORT_LISTING_MAX};
 use super::reading::Reading;
 use crate::Context;
 use crate::base::arguments::OutputFormat;
-use crate::terminal::output::object;
+use crate::terminal::output::{object, terminal_width};
 use crate::terminal::progress::Progress;
 use crate::text::csv::push_cell;
 
@@ -60,6 +60,7 @@ pub(super) struct Show<'a> {
     progress: &'a Progress,
     csv: bool,
     shorten: bool,
+    columns: Columns,
     configs: ConfigChanges<'a>,
     answers: KeptAnswers<'a>,
     outcomes: Outcomes<'a>,
@@ -146,6 +147,7 @@ impl<'a> Show<'a> {
             progress,
             csv,
             shorten,
+            columns: Columns::within(shorten.then(terminal_width).flatten()),
             configs: ConfigChanges::of(source),
             answers: KeptAnswers::of(source),
             outcomes: Outcomes::new(context, source, is_table),
@@ -162,7 +164,7 @@ impl<'a> Show<'a> {
     pub(super) fn heading(&self) -> Result<(), Failure> {
         match (self.csv, self.is_table()) {
             (true, _) => self.context.printer.line(CSV_HEADING),
-            (false, true) => self.context.printer.line_with(&lines::headings(), "CONTENT"),
+            (false, true) => self.context.printer.line_with(&self.columns.headings(), "CONTENT"),
             (false, false) => Ok(()),
         }
     }
@@ -319,8 +321,11 @@ impl<'a> Show<'a> {
         let walk = self.source.walk().map_err(|error| walk_failure(self.source, &error))?;
         let walk = walk.starting_at(self.filter.first());
         let live = walk.segments().filter(|one| one.until.is_none_or(|until| until >= one.header.first));
+        let firsts: Vec<Index> = live.map(|one| one.header.first).collect();
+        // A span also has the gap after its segment.
+        let lasts = firsts.iter().skip(1).map(|next| Some(next.prev())).chain([None]);
         let mut spans: Vec<Span> =
-            live.map(|one| Span { first: one.header.first, last: one.until, reads_to_end: false }).collect();
+            firsts.iter().zip(lasts).map(|(&first, last)| Span { first, last, reads_to_end: false }).collect();
         // The node may have removed its oldest segments since the command began. A pass over them names the gap.
         let first = self.filter.first().max(self.reading.own.first);
         if let Some(oldest) = spans.first().filter(|oldest| oldest.first > first) {
@@ -477,13 +482,13 @@ impl<'a> Show<'a> {
                 _ => printer.item(ENTRY_SCHEMA, &row.with(&view)),
             };
         }
-        let text = entry.text_beside_kind(self.shorten);
+        let text = self.columns.content(entry, self.shorten);
         let content = match (&call, &change) {
             (Some(call), _) => call.text(text, self.shorten),
             (_, Some(change)) => [vec![text], changes(change)].concat().join("; "),
             (None, None) => text,
         };
-        printer.line_with(&lines::columns(entry), &row.mark(content))
+        printer.line_with(&self.columns.of(entry), &row.mark(content))
     }
 
     /// Prints an event in the log's files that is no entry. With comma-separated values it is a note on stderr.
@@ -547,8 +552,12 @@ fn csv_line(view: &EntryView, row: &Row<'_>) -> String {
     line.plain(&view.term.to_string());
     line.plain(view.time.as_deref().unwrap_or_default());
     line.plain(view.kind);
-    line.text(&view.says);
-    line.plain(command.map_or(if view.transaction.is_some() { "txn" } else { "" }, |command| command.op));
+    // People read this column, and only a single command has the same words in JSON.
+    match command {
+        Some(_) => line.text(&view.says),
+        None => line.text(&row.entry.text(false)),
+    }
+    line.plain(view.op.unwrap_or_default());
     line.text(command.map_or("", |command| &command.key));
     line.text(command.and_then(|command| command.value.as_deref()).unwrap_or_default());
     line.plain(command.map_or("", |command| if command.base64 { "true" } else { "false" }));

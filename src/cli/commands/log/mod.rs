@@ -19,11 +19,13 @@ mod remote;
 pub mod show;
 pub mod stat;
 pub mod state;
+mod unread;
 mod usage;
 pub mod verify;
 
 use raftctl_diagnostic::{Exit, Failure};
 
+use self::unread::UnreadNodes;
 use crate::Context;
 use crate::base::facts;
 use crate::terminal::output::{PREVIEW_CHARACTERS, start_within};
@@ -42,7 +44,8 @@ Examples:
   raftctl log diff with-log.tar
   raftctl log show with-log.tar:n1 --tail 20
 
-Bundles are read directly: FILE:NODE selects one node, FILE all of them.")]
+A directory stands for all nodes up to ten levels below it. If one of them cannot be read, a command names it, reads
+the others, and then fails. Bundles are read directly: FILE:NODE selects one node, FILE all of them.")]
 pub enum Command {
     /// Print log entries
     Show(Box<show::Args>),
@@ -83,16 +86,17 @@ impl Command {
 }
 
 pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
-    match command {
-        Command::Show(arguments) => show::run(context, *arguments),
-        Command::Verify(arguments) => verify::run(context, arguments),
-        Command::Diff(arguments) => diff::run(context, arguments),
-        Command::Stat(arguments) => stat::run(context, *arguments),
-        Command::State(arguments) => state::run(context, arguments),
-        Command::Bisect(arguments) => bisect::run(context, arguments),
-        Command::Export(arguments) => export::run(context, arguments),
+    let unread = &UnreadNodes::default();
+    unread.conclude(match command {
+        Command::Show(arguments) => show::run(context, unread, *arguments),
+        Command::Verify(arguments) => verify::run(context, unread, arguments),
+        Command::Diff(arguments) => diff::run(context, unread, arguments),
+        Command::Stat(arguments) => stat::run(context, unread, *arguments),
+        Command::State(arguments) => state::run(context, unread, arguments),
+        Command::Bisect(arguments) => bisect::run(context, unread, arguments),
+        Command::Export(arguments) => export::run(context, unread, arguments),
         Command::Import(arguments) => import::run(context, arguments),
-    }
+    })
 }
 
 /// Name of a log in output: its node, or the path that the user typed.

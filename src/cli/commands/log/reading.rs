@@ -7,7 +7,7 @@ use std::ffi::OsString;
 use raftctl_diagnostic::advice::{Advice, same_command};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::certainty::{Certainty, Commits};
-use raftctl_inspect::extent::{Extent, best};
+use raftctl_inspect::extent::{Extent, best, best_by_damage};
 use raftctl_inspect::filter::Filter;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::log_end::MAY_BE_MISSING;
@@ -16,8 +16,10 @@ use raftctl_raft::{Index, LogId};
 use raftctl_recovery::log_failures::walk_failure;
 
 use super::remote;
+use super::unread::UnreadNodes;
 use crate::Context;
 use crate::targets::log_source;
+use crate::terminal::progress::Progress;
 
 /// A log that a command reads, with the other logs of its cluster that are within reach.
 pub(super) struct Reading<'a> {
@@ -29,28 +31,43 @@ pub(super) struct Reading<'a> {
 
 impl<'a> Reading<'a> {
     /// The named log, or else the one that has most of the wanted entries.
-    pub(super) fn one(context: &'a Context, name: Option<&OsString>, wanted: &Filter) -> Result<Self, Failure> {
-        let Some(name) = name else { return Reading::chosen(context, wanted) };
-        if remote::is_needed(context, std::slice::from_ref(name)) {
-            let (source, others) = remote::logs(context, Some(name))?;
-            return Reading::beside(context, &source, &others);
+    pub(super) fn one(
+        context: &'a Context,
+        unread: &UnreadNodes,
+        name: Option<&OsString>,
+        wanted: &Filter,
+    ) -> Result<Self, Failure> {
+        let names = name.map_or(&[][..], std::slice::from_ref);
+        if remote::is_needed(context, names) {
+            return Reading::remote(context, name, wanted);
         }
-        if log_source::is_whole_cluster(context, name)? {
-            return Reading::best_of(context, &log_source::sources(context, std::slice::from_ref(name))?, wanted);
+        if let Some(name) = name
+            && !log_source::is_whole_cluster(context, name)?
+        {
+            let source = log_source::source(context, name)?;
+            return Reading::beside(context, &source, &log_source::logs_beside(context, &source));
         }
-        let source = log_source::source(context, name)?;
-        Reading::beside(context, &source, &log_source::logs_beside(context, &source))
+        Reading::best_on_disk(context, &unread.logs_of(context, &log_source::sources(context, names)?)?, wanted)
     }
 
-    /// The named logs, or else the one that has most of the wanted entries.
-    pub(super) fn several(context: &'a Context, names: &[OsString], wanted: &Filter) -> Result<Vec<Self>, Failure> {
-        if names.is_empty() {
-            return Ok(vec![Reading::chosen(context, wanted)?]);
-        }
+    /// The named logs, or else the one that has most of the wanted entries. They are for listings, which can skip a gap.
+    pub(super) fn several(
+        context: &'a Context,
+        unread: &UnreadNodes,
+        names: &[OsString],
+        wanted: &Filter,
+    ) -> Result<Vec<Self>, Failure> {
         if remote::is_needed(context, names) {
-            return names.iter().map(|name| Reading::one(context, Some(name), wanted)).collect();
+            let names = names.iter().map(Some).chain(names.is_empty().then_some(None));
+            return names.map(|name| Reading::remote(context, name, wanted)).collect();
         }
-        Reading::each(context, &log_source::sources(context, names)?)
+        let logs = unread.logs_of(context, &log_source::sources(context, names)?)?;
+        let logs: Vec<Source> = logs.into_iter().map(Source::across_gaps).collect();
+        if names.is_empty() {
+            Ok(vec![Reading::best_on_disk(context, &logs, wanted)?])
+        } else {
+            Reading::each(context, &logs)
+        }
     }
 
     pub(super) fn each(context: &'a Context, sources: &[Source]) -> Result<Vec<Self>, Failure> {
@@ -78,25 +95,41 @@ impl<'a> Reading<'a> {
         KnownExtents::default().reading(context, source, others)
     }
 
-    fn chosen(context: &'a Context, wanted: &Filter) -> Result<Self, Failure> {
-        let sources = if remote::is_needed(context, &[]) {
-            let (leader, others) = remote::logs(context, None)?;
-            [vec![leader], others].concat()
-        } else {
-            log_source::sources(context, &[])?
-        };
-        Reading::best_of(context, &sources, wanted)
+    fn remote(context: &'a Context, name: Option<&OsString>, wanted: &Filter) -> Result<Self, Failure> {
+        let (source, others) = remote::logs(context, name)?;
+        if name.is_some() {
+            return Reading::beside(context, &source, &others);
+        }
+        let choose = |current: Vec<Extent>, earlier: &[Extent]| Ok(best(&current, earlier, wanted).cloned());
+        Reading::best_of(context, &[vec![source], others].concat(), choose)
     }
 
-    fn best_of(context: &'a Context, sources: &[Source], wanted: &Filter) -> Result<Self, Failure> {
-        let others = KnownExtents::default().of(context, sources);
+    fn best_on_disk(context: &'a Context, sources: &[Source], wanted: &Filter) -> Result<Self, Failure> {
+        Reading::best_of(context, sources, |mut current, earlier| {
+            keep_one_cluster(&mut current)?;
+            let earlier: Vec<Extent> =
+                earlier.iter().filter(|log| current.iter().any(|kept| kept.source == log.source)).cloned().collect();
+            let bytes = current.iter().map(|log| log.source.length_bytes() + log.source.snapshot_bytes()).max();
+            let progress = Progress::new(context, "choosing a log", bytes.unwrap_or(0));
+            Ok(best_by_damage(current, &earlier, wanted, &|bytes| progress.advance(bytes)))
+        })
+    }
+
+    /// `choose` gets the logs, and the same logs as they were read a moment earlier.
+    fn best_of(
+        context: &'a Context,
+        sources: &[Source],
+        choose: impl FnOnce(Vec<Extent>, &[Extent]) -> Result<Option<Extent>, Failure>,
+    ) -> Result<Self, Failure> {
+        let mut others = KnownExtents::default().of(context, sources);
         let newest = others.iter().map(|log| log.last).max();
         let read_again = |log: &Extent| if Some(log.last) < newest { Extent::of(&log.source).ok() } else { None };
         let current: Vec<Extent> = others.iter().map(|log| read_again(log).unwrap_or_else(|| log.clone())).collect();
-        let Some(own) = best(&current, &others, wanted).cloned() else {
+        let Some(own) = choose(current, &others)? else {
             // No log can be read, and this gives the reason.
             return Reading::beside(context, &sources[0], &[]);
         };
+        others.retain(|other| other.cluster == own.cluster);
         context.printer.note(format_args!("the log of {}:", own.source.name()));
         Ok(Reading::new(context, own, others, &[]))
     }
@@ -202,6 +235,19 @@ impl<'a> Reading<'a> {
     }
 }
 
+/// Leaves out the nodes that a recovery has replaced. No log can answer for two other clusters.
+fn keep_one_cluster(logs: &mut Vec<Extent>) -> Result<(), Failure> {
+    if logs.iter().any(|log| !log.source.is_superseded()) {
+        logs.retain(|log| !log.source.is_superseded());
+    }
+    let mut known = logs.iter().filter(|log| log.cluster.is_some());
+    let Some(first) = known.next() else { return Ok(()) };
+    let Some(other) = known.find(|log| log.cluster != first.cluster) else { return Ok(()) };
+    let (one, other) = (first.source.name(), other.source.name());
+    Err(Failure::new(Code::OtherCluster, format!("{one} and {other} belong to different clusters"))
+        .fix(("name one node, or a directory with the nodes of one cluster: ", on_log(one))))
+}
+
 fn on_log(name: String) -> Advice {
     same_command().omit("source").omit("sources").with_arguments([name]).into()
 }
@@ -244,7 +290,8 @@ impl KnownExtents {
     }
 
     fn find(&self, source: &Source) -> Option<&Option<Extent>> {
-        self.0.iter().find(|(known, _)| known == source).map(|(_, extent)| extent)
+        let is_same = |known: &Source| known == source && known.crosses_gaps() == source.crosses_gaps();
+        self.0.iter().find(|(known, _)| is_same(known)).map(|(_, extent)| extent)
     }
 }
 

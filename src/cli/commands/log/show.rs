@@ -9,6 +9,7 @@ use raftctl_recovery::log_failures::walk_failure;
 use super::filters::Filters;
 use super::listing::{Length, Show};
 use super::reading::Reading;
+use super::unread::UnreadNodes;
 use super::{follow, remote};
 use crate::Context;
 use crate::base::arguments::OutputFormat;
@@ -36,7 +37,10 @@ An entry is a request. A write that was not carried out is marked, as in [refuse
 So is an entry that the logs at hand do not prove to be committed: [may not be committed] or [never committed].
 AUTHOR is the name of the identity that made a write. An admin can also read the log through a context.
 
-In JSON and CSV, `outcome` is accepted, condition_failed, no_effect, refused, or null if it is unknown. Outcomes need the
+In JSON and CSV, `op` is put, delete, append, incr, cas, lease or txn for keys; grant, renew or revoke for leases;
+compact; call or program for your program; or auth for users and roles.
+
+`outcome` is accepted, condition_failed, no_effect, refused, or null if it is unknown. Outcomes need the
 state in memory, so they are computed for a state of up to 32 MiB. For a selection of up to 1,000 entries, the limit is
 an eighth of the free memory on Linux, and 256 MiB elsewhere. An outcome holds only if `committed` is true; that is null
 if it is unknown. `keys` lists the keys and ranges that a write may change. In a log of etcd, --key and --prefix add the
@@ -79,17 +83,18 @@ pub struct Args {
     pub csv: bool,
 }
 
-pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
+pub(super) fn run(context: &Context, unread: &UnreadNodes, mut arguments: Args) -> Result<Exit, Failure> {
     arguments.csv |= context.printer.format() == OutputFormat::Csv;
     if arguments.follow && remote::is_needed(context, &arguments.sources) {
         return Err(Failure::new(Code::Usage, "-f needs the files of the node")
             .fix("omit -f, or run this on the node's machine"));
     }
     let wanted = arguments.filters.filter();
-    let readings = Reading::several(context, &arguments.sources, &wanted)?;
+    let readings = Reading::several(context, unread, &arguments.sources, &wanted)?;
     let sources: Vec<Source> = readings.iter().map(|reading| reading.source().clone()).collect();
     check(context, &arguments, &sources)?;
     arguments.filters.check_times(context, &readings);
+    let is_one_of_several = sources.len() > 1 || !arguments.sources.is_empty() && unread.failure().is_some();
     let (mut damage, mut incomplete) = (Vec::new(), None);
     for reading in &readings {
         let source = reading.source();
@@ -97,7 +102,7 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
             Progress::new(context, format!("reading {}", source.name()), source.length_bytes()).beside_stream(context);
         let show = Show::new(context, wanted.clone(), length(&arguments), arguments.csv, reading, &progress);
         progress.clear();
-        if show.is_table() && sources.len() > 1 {
+        if show.is_table() && is_one_of_several {
             context.printer.line(format_args!("{}:", source.name()))?;
         }
         if !arguments.csv || source == &sources[0] {

@@ -11,6 +11,7 @@ use raftctl_recovery::log_failures::walk_failure;
 
 use super::filters::Filters;
 use super::reading::Reading;
+use super::unread::UnreadNodes;
 use super::{conclude, name, usage};
 use crate::Context;
 use crate::base::facts;
@@ -52,9 +53,9 @@ pub struct Args {
     pub filters: Filters,
 }
 
-pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
+pub(super) fn run(context: &Context, unread: &UnreadNodes, arguments: Args) -> Result<Exit, Failure> {
     if let Some(by) = arguments.groups.by {
-        return usage::run(context, &arguments.sources, &arguments.filters, &arguments.groups, by);
+        return usage::run(context, unread, &arguments.sources, &arguments.filters, &arguments.groups, by);
     }
     if !arguments.filters.filter().is_empty() {
         return Err(Failure::new(Code::Usage, "the filters of `log stat` need --by")
@@ -62,7 +63,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     }
     let mut logs = Vec::new();
     let mut damage = Vec::new();
-    let readings = Reading::each(context, &sources(context, &arguments.sources)?)?;
+    let readings = Reading::each(context, &unread.logs_of(context, &sources(context, &arguments.sources)?)?)?;
     for source in readings.iter().map(Reading::source) {
         let progress = Progress::new(context, format!("counting {}", source.name()), source.length_bytes());
         let (stat, found) =

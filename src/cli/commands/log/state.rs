@@ -21,6 +21,7 @@ use serde::Serialize;
 
 use super::program::ReadRequest;
 use super::reading::Reading;
+use super::unread::UnreadNodes;
 use super::{answers, preview};
 use crate::Context;
 use crate::base::facts;
@@ -116,8 +117,8 @@ struct ChangeView {
     after: Option<ItemView>,
 }
 
-pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
-    let reading = Reading::one(context, arguments.source.as_ref(), &needed_entries(&arguments))?;
+pub(super) fn run(context: &Context, unread: &UnreadNodes, arguments: Args) -> Result<Exit, Failure> {
+    let reading = Reading::one(context, unread, arguments.source.as_ref(), &needed_entries(&arguments))?;
     let source = reading.source();
     let index = |moment: Option<Target>| {
         let find = || moment.map(|moment| index_in(context, source, moment)).transpose();

@@ -13,6 +13,7 @@ use serde::Serialize;
 
 use super::filters::Filters;
 use super::reading::Reading;
+use super::unread::UnreadNodes;
 use crate::Context;
 use crate::base::arguments::separator;
 use crate::targets::log_source::{damage_failure, print_warnings};
@@ -56,6 +57,7 @@ pub enum Sort {
 
 pub(super) fn run(
     context: &Context,
+    unread: &UnreadNodes,
     sources: &[OsString],
     filters: &Filters,
     groups: &Groups,
@@ -74,7 +76,7 @@ pub(super) fn run(
     };
     let order = if sort == Sort::Writes { Order::Writes } else { Order::Bytes };
     let (printer, filter) = (&context.printer, filters.filter());
-    let readings = Reading::several(context, sources, &filter)?;
+    let readings = Reading::several(context, unread, sources, &filter)?;
     filters.check_times(context, &readings);
     let (mut logs, mut damage, mut incomplete) = (Vec::new(), Vec::new(), None);
     for reading in &readings {

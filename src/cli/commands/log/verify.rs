@@ -4,10 +4,12 @@ use std::ffi::OsString;
 use std::time::Instant;
 
 use raftctl_diagnostic::{Exit, Failure};
+use raftctl_inspect::log::Source;
 use raftctl_inspect::verify::{DamageView, Verification, verify};
 use raftctl_recovery::log_failures::{damaged, walk_failure};
 use raftctl_storage::reader::DamageKind;
 
+use super::unread::UnreadNodes;
 use super::{conclude, name};
 use crate::Context;
 use crate::base::facts;
@@ -25,19 +27,21 @@ Examples:
   raftctl log verify with-log.tar
 
 Verifies checksums, the chain of entries, the hard state, and snapshots against the log. An incomplete write at the
-end of a log is reported as a note, not as damage. Exits with 7 if anything is damaged.")]
+end of a log is reported as a note, not as damage. Exits with 7 if anything is damaged or a node has lost its log, and
+with 2 if a node cannot be read.")]
 pub struct Args {
     /// Nodes, data directories, segment files or bundles [default: all nodes]
     #[arg(value_name = "NODE|PATH")]
     pub sources: Vec<OsString>,
 }
 
-pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
+pub(super) fn run(context: &Context, unread: &UnreadNodes, arguments: Args) -> Result<Exit, Failure> {
     let mut logs = Vec::new();
     let mut damage = Vec::new();
-    let mut recovering = Vec::new();
+    let mut sound_verdicts = Vec::new();
     let began = Instant::now();
-    for source in sources(context, &arguments.sources)? {
+    let nodes = sources(context, &arguments.sources)?;
+    for source in unread.logs_of(context, &nodes)?.into_iter().map(Source::across_gaps) {
         let progress = Progress::new(
             context,
             format!("verifying {}", source.name()),
@@ -47,34 +51,48 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
             verify(&source, &|bytes| progress.advance(bytes)).map_err(|error| walk_failure(&source, &error))?;
         progress.finish();
         print_warnings(context, &source);
+        sound_verdicts.push(verdict_without_damage(&source, &log));
         logs.push(log);
-        recovering.push(source.is_recovering());
         damage.extend(found);
     }
+    logs.extend(nodes.unread.iter().map(Verification::of_unread));
     let seconds = began.elapsed().as_secs_f64();
     let bytes: u64 = logs.iter().map(|log| log.checked_bytes).sum();
     context.printer.detail(format_args!("{bytes} bytes in {seconds:.2} s: {:.0} MB/s", bytes as f64 / seconds / 1e6));
     let entries = counted(logs.iter().map(|log| log.entries).sum::<u64>(), "entry");
     let snapshots = counted(logs.iter().map(|log| log.snapshots.len()).sum::<usize>(), "snapshot");
     match context.printer.is_table() {
-        true => print(context, &logs, &recovering)?,
+        true => print(context, &logs, &sound_verdicts)?,
         false => context.printer.document("raftctl.log-verify/v1", &object! { logs })?,
     }
     if let Some(first) = worst(&damage) {
         return Err(damaged(first));
     }
+    if let Some(failure) = unread.failure() {
+        return Err(failure);
+    }
     conclude(context, format_args!("checked {entries} and {snapshots} in {seconds:.1} s, and found no damage"));
     Ok(Exit::Done)
 }
 
-fn print(context: &Context, logs: &[Verification], recovering: &[bool]) -> Result<(), Failure> {
+fn verdict_without_damage(source: &Source, log: &Verification) -> &'static str {
+    let has_gap = log.first.zip(log.last).is_some_and(|(first, last)| first + log.entries <= last);
+    if source.is_recovering() {
+        "recovering"
+    } else if has_gap && !source.is_of_etcd() && !source.is_running() {
+        "has a gap"
+    } else {
+        "intact"
+    }
+}
+
+fn print(context: &Context, logs: &[Verification], sound_verdicts: &[&str]) -> Result<(), Failure> {
     let printer = &context.printer;
     let mut table =
         Table::new(&["LOG", "VERDICT", ">ENTRIES", ">FIRST", ">LAST", ">COMMIT", ">SEGMENTS", ">SNAPSHOTS", ">BYTES"]);
-    for (log, is_recovering) in logs.iter().zip(recovering) {
+    for (at, log) in logs.iter().enumerate() {
         let verdict = match log.damage.iter().filter(|finding| is_damage(finding)).count() {
-            0 if log.whole && *is_recovering => "recovering".to_owned(),
-            0 if log.whole => "intact".to_owned(),
+            0 if log.whole => sound_verdicts[at].to_owned(),
             0 => "not fully read".to_owned(),
             places => format!("DAMAGED in {}", counted(places, "place")),
         };

@@ -17,7 +17,8 @@ use raftctl_cluster::make::Backup;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::entry::{ConfigView, MemberView, time_text};
 use raftctl_inspect::moment::Target;
-use raftctl_inspect::stopped_nodes::{are_of_etcd, logs_at};
+use raftctl_inspect::nodes::Nodes;
+use raftctl_inspect::stopped_nodes::are_of_etcd;
 use raftctl_raft::SnapshotMeta;
 use raftctl_recovery::archives::is_archive;
 use raftctl_recovery::earlier_state::{ChosenState, ProgramUse, in_archive};
@@ -199,7 +200,7 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
             earlier::run(context, &arguments, moment)
         }
         Command::Save(arguments)
-            if arguments.from.iter().any(|place| is_archive(place) || !logs_at(place).is_empty()) =>
+            if arguments.from.iter().any(|place| is_archive(place) || Nodes::at(place).sources().next().is_some()) =>
         {
             earlier::run(context, &arguments, Target::End)
         }

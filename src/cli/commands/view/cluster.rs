@@ -121,9 +121,9 @@ fn show_stopped(context: &Context, arguments: &Args, cluster: &LocalCluster) -> 
             .cause("--record needs running nodes")
             .fix((raftctl("cluster start"), ", or use --save for what the nodes have logged")));
     }
-    let (story, entries) = source::from_logs(&cluster.directory, &quoted_path(&cluster.directory))?;
+    let opened = source::from_logs(context, &cluster.directory, &quoted_path(&cluster.directory))?;
     context.printer.note(format_args!("{} is down: showing what its nodes have logged", cluster.name));
-    show(context, arguments, (story, None, entries))
+    show(context, arguments, opened)
 }
 
 /// The header of a running cluster's story.

@@ -4,8 +4,8 @@
 use std::path::{Path, PathBuf};
 
 use raftctl_cluster::local::LocalCluster;
-use raftctl_inspect::bundle;
 use raftctl_inspect::log::Source;
+use raftctl_inspect::nodes::Nodes;
 use raftctl_inspect::stat::stat;
 use raftctl_storage::layout;
 use raftctl_story::State;
@@ -16,16 +16,14 @@ const TERMS_MAX: usize = 100;
 
 /// The Raft logs of these nodes, as far as they are at `path`.
 pub(super) fn find_logs(path: &Path, nodes: &[String]) -> Vec<(String, Source)> {
-    let bundle = bundle::open(path).ok().flatten();
-    let bundled = bundle.as_ref().map(|bundle| bundle.logs()).unwrap_or_default();
-    let log = |node: &String| match &bundle {
-        Some(bundle) => bundled.iter().find(|log| log.name() == bundle.name_of(node)).cloned(),
-        None => {
-            let directories = [path.join("nodes").join(node), path.join(node), path.to_owned()];
-            // `path` itself can be the data directory only if there is a single node.
-            let directories = directories.into_iter().take(if nodes.len() == 1 { 3 } else { 2 });
-            directories.filter(|one| one.is_dir()).map(Source::at).find(|log| log.data_dir().is_some())
-        }
+    let logs = Nodes::at(path).logs;
+    // The directory of a former node has another name than the node.
+    let has_name = |log: &&Source, node: &str| log.name().rsplit(['/', ':']).next() == Some(node);
+    let has_settings = |log: &&Source, node: &str| log.settings().is_some_and(|file| file.name == node);
+    let log = |node: &String| {
+        let named =
+            logs.iter().find(|log| has_name(log, node)).or_else(|| logs.iter().find(|log| has_settings(log, node)));
+        named.or(logs.first().filter(|_| nodes.len() == 1 && logs.len() == 1)).cloned()
     };
     nodes.iter().filter_map(|node| Some((node.clone(), log(node)?))).collect()
 }

@@ -125,9 +125,10 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
 }
 
 /// Serves or saves a story that is complete.
-fn show(context: &Context, arguments: &Args, (story, command, entries): source::OpenedStory) -> Result<Exit, Failure> {
+fn show(context: &Context, arguments: &Args, opened: source::OpenedStory) -> Result<Exit, Failure> {
+    let source::OpenedStory { story, command, entries, incomplete } = opened;
     if let Some(path) = &arguments.save {
-        return keep(context, path, &story);
+        return context.printer.combined(keep(context, path, &story), incomplete);
     }
     let title = story.header.title.clone();
     let first = Source { title: title.clone(), story: Some(Arc::new(story)), command, live: None, entries };

@@ -77,7 +77,8 @@ impl Past {
 fn before(logged: &[Record], first: Option<&Record>) -> Vec<Record> {
     let Some(first) = first else { return logged.to_vec() };
     // The two times of that event differ a little, so its content shows where it is.
-    let end = logged.iter().rposition(|record| record.what == first.what);
+    let equal = (0..logged.len()).filter(|at| logged[*at].what == first.what);
+    let end = equal.min_by_key(|at| logged[*at].at_us.abs_diff(first.at_us));
     let end = end.unwrap_or_else(|| logged.partition_point(|record| record.at_us < first.at_us));
     logged[..end].iter().map(|record| record.clone().at(record.at_us.min(first.at_us))).collect()
 }

@@ -12,7 +12,7 @@ use raftctl_cluster::private_file;
 use raftctl_cluster::spec::is_name;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_inspect::{bundle, node_logs};
+use raftctl_inspect::bundle;
 use raftctl_raft::Rules;
 use raftctl_recovery::log_failures::archive_failure;
 use raftctl_simulator::sim::script::record_script_story;
@@ -24,13 +24,26 @@ use raftctl_view::{EntrySource, StoryCommand, library};
 use super::{Args, entries};
 use crate::Context;
 use crate::base::files;
-use crate::connection::logged_events::{compressed_warning, document_time, logs_failure};
+use crate::connection::logged_events::{document_time, incomplete_failure, omissions, read_logs};
 use crate::targets::selection;
 use crate::targets::worlds::{guarded, script_failure, warn_of_ignored, world_arguments};
 use crate::text::hints;
 
-/// A story, the command that produces it again, and the place of its log entries.
-pub(super) type OpenedStory = (Story, Option<StoryCommand>, Option<EntrySource>);
+pub(super) struct OpenedStory {
+    pub(super) story: Story,
+    /// The command that produces it again.
+    pub(super) command: Option<StoryCommand>,
+    /// The place of its log entries.
+    pub(super) entries: Option<EntrySource>,
+    /// Why it lacks the events of some nodes.
+    pub(super) incomplete: Option<Failure>,
+}
+
+impl OpenedStory {
+    fn new(story: Story, command: Option<StoryCommand>) -> OpenedStory {
+        OpenedStory { story, command, entries: None, incomplete: None }
+    }
+}
 
 /// Opens the story that the arguments name.
 pub(super) fn open(context: &Context, what: &OsStr, arguments: &Args) -> Result<OpenedStory, Failure> {
@@ -40,7 +53,7 @@ pub(super) fn open(context: &Context, what: &OsStr, arguments: &Args) -> Result<
     if let Ok(seed) = word.parse::<u64>() {
         let sound = RunOptions { rules: Rules::sound(), ..options.clone() };
         let arguments = world_arguments(seed, &sound).split(' ').map(OsString::from).collect();
-        return Ok((from_seed(seed, &options)?, command(arguments, Vec::new()), None));
+        return Ok(OpenedStory::new(from_seed(seed, &options)?, command(arguments, Vec::new())));
     }
     warn_of_ignored(context, &options);
     let is_path = word.contains(['/', '.']) || word == "-";
@@ -50,11 +63,11 @@ pub(super) fn open(context: &Context, what: &OsStr, arguments: &Args) -> Result<
             context.printer.note(format_args!("no cluster or story is called `{word}`; showing {}", script.name));
         }
         let story = from_script(&word, script.text, options.rules, &format!("raftctl view {}", script.name))?;
-        return Ok((story, command(vec![script.name.into()], Vec::new()), None));
+        return Ok(OpenedStory::new(story, command(vec![script.name.into()], Vec::new())));
     }
     let path = Path::new(what);
-    let recorded = |(story, entries)| match options.rules.are_sound() {
-        true => Ok((story, None, entries)),
+    let recorded = |opened| match options.rules.are_sound() {
+        true => Ok(opened),
         false => Err(Failure::new(
             Code::InvalidStory,
             format!("{word} is a recording, and cannot be played without a rule; only simulations can"),
@@ -63,11 +76,11 @@ pub(super) fn open(context: &Context, what: &OsStr, arguments: &Args) -> Result<
     };
     let is_log = path.is_dir() || path.extension().is_some_and(|ending| ending == "log");
     if is_log || bundle::open(path).map_err(|error| archive_failure(&error))?.is_some() {
-        return recorded(from_logs(path, &word)?);
+        return recorded(from_logs(context, path, &word)?);
     }
     let (name, bytes, mut rest) = read(what)?;
     if is_archive(&bytes) {
-        return recorded((from_piped_bundle(&bytes, &mut rest)?, None));
+        return recorded(OpenedStory::new(from_piped_bundle(context, &bytes, &mut rest)?, None));
     }
     // Text in UTF-16 contains zeros too; its first two bytes show that it is text.
     let is_utf16 = matches!(bytes[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, ..] | [_, 0, ..]);
@@ -80,13 +93,13 @@ pub(super) fn open(context: &Context, what: &OsStr, arguments: &Args) -> Result<
     if text.starts_with('{') {
         let story = Story::read(&text)
             .map_err(|fault| Failure::new(Code::InvalidStory, format!("{name} cannot be played")).because(&fault))?;
-        return recorded((story, None));
+        return recorded(OpenedStory::new(story, None));
     }
     if text.lines().all(|line| line.trim().is_empty() || line.starts_with('#')) {
         return Err(Failure::new(Code::OtherSimulation, format!("{name} is empty")).cause("it contains no commands"));
     }
     let story = from_script(&name, &text, options.rules, &format!("raftctl view {name}"))?;
-    Ok((story, command(vec!["-".into()], text.into_bytes()), None))
+    Ok(OpenedStory::new(story, command(vec!["-".into()], text.into_bytes())))
 }
 
 /// The name of a local cluster or a context, if `what` is one. Seeds and the names of stories, which have underscores,
@@ -119,38 +132,34 @@ fn from_script(name: &str, text: &str, rules: Rules, command: &str) -> Result<St
 }
 
 /// The story in the text logs of nodes, and the place of their Raft logs if these are in the same directory or bundle.
-pub(super) fn from_logs(path: &Path, name: &str) -> Result<(Story, Option<EntrySource>), Failure> {
-    let places = [path.to_owned()];
-    let mut found = node_logs::read(&places).map_err(|error| logs_failure(&places, &error))?;
+pub(super) fn from_logs(context: &Context, path: &Path, name: &str) -> Result<OpenedStory, Failure> {
+    let mut found = read_logs(context, &[path.to_owned()])?;
     let logs = entries::find_logs(path, &found.logged.nodes);
     let began_us = found.logged.records.first().map_or(0, |record| record.at_us);
     let began = document_time(began_us);
     // Nothing shows when an entry has reached a node, so the story has the final Raft logs from its beginning.
     let states = logs.iter().filter_map(|(node, log)| entries::state(node, log));
-    let warning = found
-        .is_partial
-        .then(|| What::say(format!("There are more than {0} logs, and only {0} were read.", node_logs::FILES_MAX)));
     let first = states
         .map(What::State)
-        .chain(warning)
-        .chain(compressed_warning(&found).map(What::say))
+        .chain(omissions(&found).into_iter().map(What::say))
         .map(|what| Record::new(began_us, what));
     found.logged.records.splice(0..0, first);
     let paths: BTreeMap<String, OsString> = logs.into_iter().map(|(node, log)| (node, log.path.into())).collect();
     let has_entries = !paths.is_empty();
     let mut story = found.logged.story(found.cluster.as_deref().unwrap_or(name), began);
     story.header.command = Some(format!("raftctl view {name}"));
-    Ok((story, has_entries.then_some(EntrySource::Paths(paths))))
+    let entries = has_entries.then_some(EntrySource::Paths(paths));
+    Ok(OpenedStory { story, command: None, entries, incomplete: incomplete_failure(&found) })
 }
 
 /// The story of a support bundle from stdin, which begins with `start`. Reading a bundle needs random access, so all of
 /// it is first written to a file.
-fn from_piped_bundle(start: &[u8], rest: &mut impl Read) -> Result<Story, Failure> {
+fn from_piped_bundle(context: &Context, start: &[u8], rest: &mut impl Read) -> Result<Story, Failure> {
     let file = Temporary::for_data(&std::env::temp_dir().join("raftctl-bundle"));
     private_file::create(file.path())
         .and_then(|mut file| io::copy(&mut start.chain(rest), &mut file))
         .map_err(|error| Failure::new(Code::Unwritable, "cannot write a temporary file").because(&error))?;
-    let (mut story, _) = from_logs(file.path(), "a bundle")?;
+    let mut story = from_logs(context, file.path(), "a bundle")?.story;
     story.header.command = None;
     Ok(story)
 }
@@ -200,9 +209,10 @@ mod tests {
     #[test]
     fn a_bundle_from_stdin_may_be_longer_than_a_story() {
         let bundle = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/formats/entries-9/files/bundle.tar");
-        let (story, _) = from_logs(&bundle, "a bundle").expect("it is a bundle");
+        let context = Context::new(Default::default(), Default::default());
+        let story = from_logs(&context, &bundle, "a bundle").expect("it is a bundle").story;
         let bytes = std::fs::read(&bundle).expect("it can be read");
         let (start, mut rest) = bytes.split_at(1_000);
-        assert!(from_piped_bundle(start, &mut rest).expect("it is complete").lines().eq(story.lines()));
+        assert!(from_piped_bundle(&context, start, &mut rest).expect("it is complete").lines().eq(story.lines()));
     }
 }
