@@ -196,6 +196,9 @@ _raftctl() {
             raftctl__subcmd__cluster,down)
                 cmd="raftctl__subcmd__cluster__subcmd__down"
                 ;;
+            raftctl__subcmd__cluster,env)
+                cmd="raftctl__subcmd__cluster__subcmd__env"
+                ;;
             raftctl__subcmd__cluster,fault)
                 cmd="raftctl__subcmd__cluster__subcmd__fault"
                 ;;
@@ -1365,7 +1368,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__cluster)
-            opts="-o -q -v -h --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help up down start stop restart upgrade scale run ls status diff logs kill pause resume isolate fault heal"
+            opts="-o -q -v -h --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help up down start stop restart upgrade scale run ls status diff env logs kill pause resume isolate fault heal"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1472,6 +1475,51 @@ _raftctl() {
             ;;
         raftctl__subcmd__cluster__subcmd__down)
             opts="-o -q -v -h --all --purge --yes --dry-run --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --cluster)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --endpoint)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --identity)
+                    COMPREPLY=()
+                    if [[ "${BASH_VERSINFO[0]}" -ge 4 ]]; then
+                        compopt -o plusdirs
+                    fi
+                    return 0
+                    ;;
+                --output)
+                    COMPREPLY=($(compgen -W "table json yaml csv" -- "${cur}"))
+                    return 0
+                    ;;
+                -o)
+                    COMPREPLY=($(compgen -W "table json yaml csv" -- "${cur}"))
+                    return 0
+                    ;;
+                --timeout)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --color)
+                    COMPREPLY=($(compgen -W "auto always never" -- "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        raftctl__subcmd__cluster__subcmd__env)
+            opts="-o -q -v -h --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

@@ -42,6 +42,7 @@ pub mod lock;
 pub mod logged;
 pub mod lost;
 pub mod make;
+pub mod moved;
 pub mod newcomers;
 pub mod node_log;
 pub mod operator;

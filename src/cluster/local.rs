@@ -1,4 +1,5 @@
-//! Finds the clusters with nodes on this machine, and which of these nodes run. Changes nothing.
+//! Finds the clusters with nodes on this machine, and which of these nodes run. Changes nothing, except for the links to
+//! nodes that have `moved`.
 
 use std::fs;
 use std::io;
@@ -9,7 +10,7 @@ use raftctl_storage::layout::{self, FileError, NodeFile};
 
 use super::record::CLUSTER_FILE;
 use super::spec::is_name;
-use super::{make, slow_disks};
+use super::{make, moved, slow_disks};
 
 /// A folder of clusters or nodes that cannot be listed.
 #[derive(Debug, thiserror::Error)]
@@ -130,7 +131,7 @@ pub fn nodes(cluster: &LocalCluster) -> Result<Vec<LocalNode>, Unreadable> {
 
 /// Like `nodes`, but including removed nodes whose directories still exist.
 pub fn nodes_with_removed(cluster: &LocalCluster) -> Result<Vec<LocalNode>, Unreadable> {
-    let folder = cluster.directory.join("nodes");
+    let folder = folder_of_nodes(cluster)?;
     let found = directories(&folder).map_err(|source| Unreadable { path: folder.to_path_buf(), source })?;
     let mut nodes: Vec<LocalNode> = found
         .into_iter()
@@ -140,6 +141,15 @@ pub fn nodes_with_removed(cluster: &LocalCluster) -> Result<Vec<LocalNode>, Unre
     without_linked_originals(cluster, &mut nodes);
     nodes.sort_by_key(|node| natural_key(&node.name));
     Ok(nodes)
+}
+
+/// The folder that has each node of the cluster, or a link to it.
+fn folder_of_nodes(cluster: &LocalCluster) -> Result<PathBuf, Unreadable> {
+    let path = cluster.directory.join("nodes");
+    match moved::follow_running(cluster) {
+        Ok(()) => Ok(path),
+        Err(source) => Err(Unreadable { path, source }),
+    }
 }
 
 /// Whether a node of the cluster runs. A node whose disk does not answer counts as running.
@@ -171,7 +181,7 @@ pub struct NodeState {
 
 /// The nodes of a cluster, each with its state; none for a node whose disk does not answer.
 pub fn node_states(cluster: &LocalCluster) -> Result<Vec<(LocalNode, Option<NodeState>)>, Unreadable> {
-    let folder = cluster.directory.join("nodes");
+    let folder = folder_of_nodes(cluster)?;
     let names = names_in(&folder).map_err(|source| Unreadable { path: folder.to_path_buf(), source })?;
     let node = |name: String| LocalNode { directory: folder.join(&name), name };
     let mut nodes: Vec<LocalNode> = names.into_iter().filter(|name| is_name(name)).map(node).collect();

@@ -54,7 +54,7 @@ pub fn belongs_to_other_file(cluster: &str, known: &Path, given: &Path) -> bool 
         && !spec::read(&source, None, &[]).is_ok_and(names_another)
 }
 
-pub(crate) fn node_names(facts: &FlatSettings) -> Vec<&str> {
+pub fn node_names(facts: &FlatSettings) -> Vec<&str> {
     facts.get("nodes").map_or_else(Vec::new, |names| names.split_whitespace().collect())
 }
 

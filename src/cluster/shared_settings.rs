@@ -93,9 +93,14 @@ fn key_of(setting: &str) -> &str {
 /// Replaces some settings, each given as `KEY=VALUE`, and checks the result like that of a file.
 pub fn with_changes(before: &Shared, sets: &[String]) -> Result<Shared, Failure> {
     let before = before.facts().into_iter().map(|(key, value)| format!("{key}={value}"));
-    let sets: Vec<String> = before.chain(sets.iter().cloned()).collect();
+    let all: Vec<String> = before.chain(sets.iter().cloned()).collect();
     let source = Source::Size { cluster: "cluster".to_owned(), nodes: 1 };
-    let spec = spec::read(&source, None, &sets).map_err(|error| Failure::from(&error))?;
+    let spec = spec::read(&source, None, &all).map_err(|mut error| {
+        // The user has typed no `--set`, and the refused value may be one that is in force.
+        let typed = error.origin.strip_prefix("--set ").filter(|one| sets.iter().any(|set| set.starts_with(one)));
+        error.origin = typed.unwrap_or("the new settings").to_owned();
+        Failure::from(&error)
+    })?;
     Ok(Shared { settings: spec.settings, witness: spec.witness, declarations: spec.declarations.unwrap_or_default() })
 }
 

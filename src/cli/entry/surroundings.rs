@@ -231,6 +231,28 @@ pub fn not_deleted(name: &str, known: &Path, given: &Path) -> Failure {
     ))
 }
 
+/// The file in the current directory, if no cluster exists or is selected. A file with hosts, a backup or a witness may
+/// describe production, so the user has to name it.
+///
+/// # Errors
+/// The file is invalid.
+pub fn file_of_first_cluster(context: &Context, home: &Path) -> Result<Option<PathBuf>, Failure> {
+    let is_selected = || selection::is_named(context) || selection::is_only_remote(context);
+    if !Path::new(FILE).is_file()
+        || is_selected()
+        || selection::used(&context.environment)?.is_some()
+        || !selection::permanent_clusters(home)?.is_empty()
+    {
+        return Ok(None);
+    }
+    let spec = read(FILE)?;
+    if spec.has_hosts() || spec.common.backup.to.is_some() || spec.witness.is_some() {
+        return Ok(None);
+    }
+    context.printer.note(format_args!("using ./{FILE}"));
+    Ok(Some(FILE.into()))
+}
+
 /// Says so if `cluster up`, `diff` or `down` has chosen this cluster by itself, and does not use the file in the current
 /// directory.
 pub fn note_unused_file(context: &Context, chosen: &str, command: &'static str) {

@@ -281,6 +281,10 @@ fn foreign_advice(error: &clap::Error, words: &[String], line: &TypedLine) -> Op
         let (wait, text) = ("NAME -- sh -c 'COMMAND'", "use --wait 0s for -n, --wait 10s for -w 10, and for -c: ");
         return Some((text, raftctl("lock").with(wait)).into());
     }
+    if command == "node" && wrong == "--join" {
+        let (token, join) = (raftctl("token create"), raftctl("join").with("--help"));
+        return Some(("a new node joins with a token from `", token, "`; see ", join).into());
+    }
     if wrong == "--endpoints" {
         return Some("for a cluster on this machine, omit it; for others: --endpoint HOST:PORT --identity DIR".into());
     }

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use raftctl_backends::local::failures::outdated_advice;
-use raftctl_cluster::process;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::spec::Spec;
+use raftctl_cluster::{moved, process};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_node::{Finished, NodeError, NodeOptions, Supervision};
@@ -21,7 +21,7 @@ use crate::local::file_access::access_advice;
 use crate::processes::child_process::child_step;
 use crate::processes::program_copy::own_command;
 use crate::targets::node_settings::{self, NodeFlags};
-use crate::targets::selection::LocalNode;
+use crate::targets::selection::{self, LocalNode};
 
 /// Settings that the user gives for a node with an existing directory.
 #[derive(Clone, Copy, Debug)]
@@ -50,6 +50,14 @@ pub fn save(context: &Context, said: &Said<'_>) -> Result<(), Failure> {
 pub fn run(context: &Context, dir: PathBuf, supervision: Supervision, speaks: u16) -> Result<Exit, Failure> {
     save_deployment(context, &dir, None);
     let options = options(context, dir, supervision, speaks)?;
+    // A service may have no state directory.
+    if let Ok(home) = selection::home(&context.environment)
+        && let Err(error) = moved::follow(&home, &options.dir)
+    {
+        context
+            .printer
+            .warning(format_args!("cannot record the new folder of this node in {}: {error}", home.display()));
+    }
     run_with(context, &options).map_err(|error| failure(&error, &options))
 }
 

@@ -63,26 +63,17 @@ pub fn make_single_node(context: &Context, wanted: &SingleNode<'_>) -> Result<Cr
     saved_contexts::refuse_context(&context.environment, wanted.cluster)?;
     let home = selection::home(&context.environment)?;
     let directory = home.join(wanted.cluster);
-    if selection::find(&home, wanted.cluster).is_some() {
-        let free = free_name(&LocalCluster { name: wanted.cluster.to_owned(), directory: directory.clone() });
-
+    if let Some(existing) = selection::find(&home, wanted.cluster) {
         return Err(match wanted.backup {
             Some(backup) => exists(wanted.cluster, &directory, backup).fix((
                 "for a copy, which refuses the old clients, choose another name: ",
-                same_command().with("--new-cluster", &free),
+                same_command().with("--new-cluster", free_name(&existing)),
                 format!(
                     "\nto replace that cluster, stop its nodes, and move {} to another folder",
                     directory.display()
                 ),
             )),
-            None => Failure::new(Code::NameTaken, format!("the name `{}` is already in use", wanted.cluster))
-                .cause(format!("{} contains a cluster with this name", home.display()))
-                .fix((
-                    "for a second cluster: ",
-                    same_command().with("--cluster", &free),
-                    "\nto start the existing one: ",
-                    raftctl("cluster up").with(format_args!("-d --cluster {}", wanted.cluster)),
-                )),
+            None => name_taken(&home, &existing),
         });
     }
     let node = std::path::absolute(wanted.directory).map_err(|error| unusable(wanted.directory, &error))?;
@@ -124,6 +115,26 @@ pub fn make_single_node(context: &Context, wanted: &SingleNode<'_>) -> Result<Cr
         }
     })?;
     Ok(CreatedDirectories { cluster: directory, node })
+}
+
+fn name_taken(home: &Path, existing: &LocalCluster) -> Failure {
+    let name = &existing.name;
+    let failure = Failure::new(Code::NameTaken, format!("the name `{name}` is already in use"));
+    let second = ("for a second cluster: ", same_command().with("--cluster", free_name(existing)));
+    if selection::nodes(existing).is_ok_and(|nodes| nodes.is_empty()) {
+        let purge = raftctl("cluster down").with(format_args!("{name} --purge"));
+        return failure
+            .cause(format!(
+                "{} has the admin identity of a cluster whose nodes are not here",
+                existing.directory.display()
+            ))
+            .fix(("to start over, first delete what is left of it: ", purge))
+            .or_try(second);
+    }
+    failure
+        .cause(format!("{} contains a cluster with this name", home.display()))
+        .fix(second)
+        .or_try(("to start the existing one: ", raftctl("cluster up").with(format_args!("-d --cluster {name}"))))
 }
 
 /// What the command that has started this one on a host has decided.

@@ -12,6 +12,7 @@ use std::path::Path;
 use raftctl_cluster::spec::{self, NodeConfig, NodeSpec, OF_NODE, Source, Spec};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{BackupConfig, EtcdAddress, NodeFile, ProgramCommand, StorageSection};
+use raftctl_transport::host_names::is_loopback;
 use serde::Serialize;
 
 use crate::base::arguments::{self, Environment};
@@ -187,9 +188,17 @@ fn listen(sources: &Sources<'_>) -> Result<(SocketAddr, Origin), Failure> {
 
 fn address(text: &str, origin: Origin) -> Result<SocketAddr, Failure> {
     text.parse().map_err(|_| {
+        let (host, port) =
+            text.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok()).unwrap_or((text, "7101"));
+        let fix = match is_loopback(host) {
+            true => format!("use 127.0.0.1:{port}"),
+            false => {
+                format!("for example 127.0.0.1:{port}; for other machines, 0.0.0.0:{port} with --advertise HOST:{port}")
+            }
+        };
         Failure::new(Code::InvalidSettings, format!("cannot listen on `{text}` ({origin})"))
             .cause("it is not an IP address and port")
-            .fix("for example 0.0.0.0:7101; host names belong in --advertise")
+            .fix(fix)
     })
 }
 

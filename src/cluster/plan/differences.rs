@@ -6,6 +6,7 @@
 
 use core::net::SocketAddr;
 
+use super::counted::is_resized;
 use super::order::NodeUpdate;
 use super::steps::{JoiningNode, Risk};
 use crate::declared;
@@ -228,11 +229,13 @@ impl Comparison<'_> {
 
     /// Finds the nodes that have to join or to leave.
     fn members(&self, found: &mut Found) {
+        let is_resized = is_resized(self.spec, self.present);
         let was_listed = |name: &str| self.before.iter().any(|facts| node_names(facts).contains(&name));
         let was_always_listed = |name: &str| self.before.iter().all(|facts| node_names(facts).contains(&name));
         let word = |role: MemberRole| Some(role.word().to_owned());
         for one in self.present.members.iter().filter(|one| self.wanted(&one.name).is_none()) {
-            let edited = was_listed(&one.name);
+            let is_extra_voter = is_resized && one.role == Some(MemberRole::Voter);
+            let edited = was_listed(&one.name) || is_extra_voter;
             if edited {
                 found.removed.push(one.name.clone());
             }
@@ -250,7 +253,7 @@ impl Comparison<'_> {
                 one.replaces.iter().for_each(|old| found.cancel_removal(old));
                 continue;
             }
-            let edited = present.is_some() || !was_always_listed(&node.name);
+            let edited = present.is_some() || is_resized || !was_always_listed(&node.name);
             // If no member answers, the node may run on another machine.
             if !edited && !self.present.is_complete && !self.present.removed.contains(&node.name) {
                 continue;
@@ -297,7 +300,7 @@ impl Comparison<'_> {
             let Some(is) = self.member(&node.name).and_then(|one| one.role).filter(|is| *is != node.role) else {
                 continue;
             };
-            let edited = self.is_edited(&node.name, "role") == Some(true);
+            let edited = self.is_edited(&node.name, "role") == Some(true) || is_resized(self.spec, self.present);
             let (was, desired) = (Some(is.word().to_owned()), Some(node.role.word().to_owned()));
             found.add_membership(key_of(&node.name, "role"), was, desired, edited, &node.name);
             match node.role {

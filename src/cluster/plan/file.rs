@@ -6,14 +6,14 @@ use raftctl_raft::{ENTRY_VERSION_OF_DECLARATIONS, NodeId, with_predecessor_name_
 
 use super::action::{Action, Change, Check, Condition, SiteAction, Start, WorkstationAction};
 use super::changes::{Changes, reorder, resolved};
-use super::comparison::{compare, may_hide_differences, with_program_directories};
+use super::comparison::{compare, may_hide_differences, present_state, with_program_directories};
 use super::finding::{Question, Refusal, Warning};
 use super::observed::{Leader, NoLeader, Observed};
 use super::order::NodeUpdate;
 use super::readiness::{self, PlannedNode, Readiness};
 use super::site::{Node, Service, Site, routes};
 use super::steps::{Risk, Step, Steps};
-use super::{FileGoal, Plan, addresses, creation, damaged, has_created, has_waited, old_nodes, releases};
+use super::{FileGoal, Plan, addresses, counted, creation, damaged, has_created, has_waited, old_nodes, releases};
 use crate::declared;
 use crate::spec::Spec;
 
@@ -69,6 +69,8 @@ pub(super) fn apply(spec: &Spec, purge: bool, observed: &Observed, done: &[Actio
     if !observed.has_cluster() {
         return Err(Refusal::NoCluster);
     }
+    let spec = &counted::named(spec, &present_state(observed, &observed.files(), None));
+    let observed = &*observed.with_room_for(spec.nodes.iter().map(|node| &node.name));
     if let Some((name, after)) = without_abandoned_newcomer(observed) {
         let mut plan = apply(spec, purge, &after, done)?;
         if !observed.policy().file_places_members || observed.listed().all(|site| site.route.node != name) {

@@ -13,6 +13,7 @@ pub mod addresses;
 mod backup;
 mod changes;
 pub mod comparison;
+mod counted;
 mod creation;
 pub mod damaged;
 pub mod differences;

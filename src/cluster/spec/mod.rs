@@ -74,6 +74,8 @@ pub struct Spec {
     /// For a restore from an archive: its settings, except those that the file overrides.
     pub inherited: Option<Settings>,
     pub restore: RestorePolicy,
+    /// Whether `nodes` is a number. It then asks for that many voters, whatever their names.
+    pub(crate) is_counted: bool,
     /// The section `backup:`, also if `backup.to` is off.
     written_backup: Box<BackupConfig>,
     document: Arc<document::Document>,
@@ -340,8 +342,16 @@ impl Spec {
         self.given.contains(key) || self.given.contains(&format!("nodes.{}.{key}", node.name))
     }
 
+    /// If the file has a number of nodes, and these are as many, gives them these names.
+    pub fn name_counted_nodes(&mut self, names: &[&str]) {
+        if self.is_counted && names.len() == self.nodes.len() {
+            self.nodes.iter_mut().zip(names).for_each(|(node, name)| (*name).clone_into(&mut node.name));
+        }
+    }
+
     /// Replaces all nodes with a single one.
     pub fn set_only_node(&mut self, name: &str, own: NodeConfig) {
+        self.is_counted = false;
         self.common = NodeConfig { listen: None, advertise: None, ..own.clone() };
         self.nodes = vec![NodeSpec { name: name.to_owned(), role: MemberRole::Voter, own, host: None }];
     }

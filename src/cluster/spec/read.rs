@@ -72,13 +72,13 @@ pub fn read(source: &Source, name: Option<&str>, overrides: &[String]) -> Result
     read_with(source, name, overrides, |_| Ok(()))
 }
 
-/// As `read`, for a command that starts the nodes itself. Unlike containers, they cannot share a port on one machine, so
-/// the file in the error has no such port.
+/// As `read`, for a command that starts the nodes itself. Unlike containers, they cannot share a port on one machine. So
+/// they get consecutive etcd ports, and the file in the error has no other shared port.
 ///
 /// # Errors
 /// As `read`.
 pub fn read_to_start(source: &Source, name: Option<&str>, overrides: &[String]) -> Result<Spec, SpecError> {
-    read_with(source, name, overrides, walk::refuse_shared_ports)
+    read_with(source, name, overrides, walk::refuse_shared_ports).map(walk::with_consecutive_etcd_ports)
 }
 
 fn read_with(source: &Source, name: Option<&str>, overrides: &[String], also: Check) -> Result<Spec, SpecError> {

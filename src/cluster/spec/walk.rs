@@ -72,7 +72,22 @@ pub(super) fn spec(document: Document, value: &Value) -> Checked<Spec> {
 
 /// Refuses nodes on the same machine that would use the same port.
 pub(super) fn refuse_shared_ports(spec: &Spec) -> Checked<()> {
-    Walk { document: Arc::clone(&spec.document) }.refuse_shared_ports(spec)
+    Walk { document: Arc::clone(&spec.document) }.refuse_shared_ports(&with_consecutive_etcd_ports(spec.clone()))
+}
+
+/// Gives the nodes of one machine consecutive ports, if the file has one fixed etcd port for all of them.
+pub(super) fn with_consecutive_etcd_ports(mut spec: Spec) -> Spec {
+    let Some(first) = spec.common.etcd.filter(|address| address.port() != 0) else { return spec };
+    let mut machines = Vec::new();
+    for node in spec.nodes.iter_mut().filter(|node| !spec.given.contains(&format!("nodes.{}.etcd", node.name))) {
+        let machine = machine_of(node);
+        // Past the last port, the nodes share it, which is refused.
+        let port =
+            machines.iter().filter(|other| **other == machine).fold(first.port(), |port, _| port.saturating_add(1));
+        node.own.etcd = Some(first.with_port(port));
+        machines.push(machine);
+    }
+    spec
 }
 
 /// Checks the values of a document.
@@ -135,6 +150,7 @@ impl Walk {
             given,
             inherited: None,
             restore,
+            is_counted: entries.is_none(),
             written_backup,
             document: Arc::clone(&self.document),
         })
@@ -1033,6 +1049,23 @@ mod tests {
         assert_eq!(added, expected.map(|(key, value)| (key.to_owned(), value.to_owned())));
         let error = refused(&text("storage: {snapshot_every: 5}"));
         assert_eq!(error.location(), "f.yaml:5:29", "{error}");
+    }
+
+    #[test]
+    fn nodes_of_one_machine_get_consecutive_etcd_ports() {
+        let ports = |nodes: &str, port: u16| {
+            let spec =
+                parse("f.yaml", &format!("cluster: demo\nnodes: {nodes}\netcd: 127.0.0.1:{port}"), None, &[]).unwrap();
+            let is_refused = refuse_shared_ports(&spec).is_err();
+            let nodes = with_consecutive_etcd_ports(spec).nodes;
+            (!is_refused).then(|| nodes.iter().map(|node| node.own.etcd.unwrap().port()).collect::<Vec<_>>())
+        };
+        assert_eq!(ports("3", 2379), Some(vec![2379, 2380, 2381]));
+        assert_eq!(ports("2", 0), Some(vec![0, 0]));
+        assert_eq!(ports("[{name: a}, {name: b, etcd: '127.0.0.1:9'}, {name: c}]", 2379), Some(vec![2379, 9, 2380]));
+        assert_eq!(ports("[{name: a, host: h1}, {name: b, host: h2}]", 2379), Some(vec![2379, 2379]));
+        assert_eq!(ports("[{name: a}, {name: b}, {name: c, etcd: '127.0.0.1:2380'}]", 2379), None);
+        assert_eq!(ports("2", u16::MAX), None);
     }
 
     #[test]

@@ -20,6 +20,7 @@ use crate::common::{STEADY_LEADER, TIMEOUT, end_nodes, free_address, wait_for, w
 mod addresses;
 mod applying;
 mod commands;
+mod daily;
 mod directories;
 mod faults;
 mod files;

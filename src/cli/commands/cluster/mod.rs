@@ -5,6 +5,7 @@ mod check;
 mod create;
 pub mod diff;
 pub mod down;
+pub mod env;
 pub mod fault;
 mod foreground;
 pub mod heal;
@@ -73,6 +74,8 @@ pub enum Command {
     Status(status::Args),
     /// Show the differences between a cluster file and the cluster
     Diff(diff::Args),
+    /// Print the environment variables with which programs find a cluster
+    Env(env::Args),
     /// Print the logs of nodes
     Logs(logs::Args),
     /// Kill nodes, as in a crash
@@ -108,6 +111,7 @@ pub fn run(context: &Context, command: Command) -> Result<Exit, Failure> {
         Command::Heal(arguments) => heal::run(context, arguments),
         Command::Ls(arguments) => ls::run(context, arguments),
         Command::Status(arguments) => status::run(context, arguments),
+        Command::Env(_) => env::run(context),
         Command::Logs(arguments) => logs::run(context, arguments),
     }
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use raftctl_cluster::applied;
 use raftctl_cluster::quoting::quoted_path;
-use raftctl_cluster::record::ClusterRecord;
+use raftctl_cluster::record::{ClusterRecord, node_names};
 use raftctl_cluster::spec::{self, Source, Spec};
 use raftctl_diagnostic::advice::{raftctl, same_command};
 use raftctl_diagnostic::{Code, Failure};
@@ -93,7 +93,11 @@ pub(super) fn note_edited_file(context: &Context, cluster: &LocalCluster) {
     let Ok(Some(ClusterRecord { file: Some(file), facts, .. })) = read_record(&cluster.directory) else { return };
     let overrides = applied::overrides(&cluster.directory).ok().flatten();
     let with_overrides = read(cluster, &Source::File(file.clone()), overrides.as_deref().unwrap_or_default());
-    if !file.exists() || with_overrides.is_ok_and(|spec| spec.facts() == facts) {
+    let is_applied = |mut spec: Spec| {
+        spec.name_counted_nodes(&node_names(&facts));
+        spec.facts() == facts
+    };
+    if !file.exists() || with_overrides.is_ok_and(is_applied) {
         return;
     }
     let (path, name) = (quoted_path(&file), &cluster.name);
@@ -113,7 +117,7 @@ fn of_size(cluster: &LocalCluster, known: &ClusterRecord, set: &[String]) -> Res
 }
 
 fn read(cluster: &LocalCluster, source: &Source, overrides: &[String]) -> Result<Spec, Failure> {
-    spec::read(source, Some(&cluster.name), overrides).map_err(|error| Failure::from(&error))
+    spec::read_to_start(source, Some(&cluster.name), overrides).map_err(|error| Failure::from(&error))
 }
 
 /// Whether the nodes are n1, n2 and so on, as `--nodes` names them.

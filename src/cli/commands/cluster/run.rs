@@ -22,11 +22,11 @@ use crate::base::files::check_output_file;
 use crate::base::threads;
 use crate::connection::recording;
 use crate::local::clusters::temporary::TemporaryCluster;
+use crate::local::clusters::variables::Variable;
 use crate::processes::child_process::{SIGNAL_DELAY_MAX, cannot_run, die_of_sigint, exit_of};
 use crate::processes::interrupt::{ctrl_c, no_handler};
 use crate::processes::signal_relay::{self, Probe};
 use crate::processes::signals::keep_exit_codes;
-use crate::targets::selection;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Start and stop"), add = facts::chooses_no_cluster())]
@@ -125,8 +125,8 @@ fn run_with_cluster(context: &Context, arguments: &Args, signals: &Signals) -> R
         temporary.remove_or_warn(context);
         return Err(Failure::new(Code::Interrupted, "the start was interrupted").cause("the command was not run"));
     }
-    let ended = temporary.variables_of_etcd().and_then(|variables| {
-        let run = || run_command(&temporary.context(context), &arguments.command, &variables, signals);
+    let ended = temporary.variables(context).and_then(|variables| {
+        let run = || run_command(&arguments.command, &variables, signals);
         match &arguments.story {
             None => run(),
             Some(path) => record(context, temporary.context(context), &arguments.command, path, run),
@@ -179,25 +179,11 @@ fn record(
     }
 }
 
-/// Runs the command to its end with the cluster of `context` selected.
-fn run_command(
-    context: &Context,
-    command_line: &[OsString],
-    variables: &[(String, Option<String>)],
-    signals: &Signals,
-) -> Result<ExitStatus, Failure> {
+/// Runs the command to its end.
+fn run_command(command_line: &[OsString], variables: &[Variable], signals: &Signals) -> Result<ExitStatus, Failure> {
     let (program, arguments) = command_line.split_first().expect("the parser asks for one word at least");
     let mut command = Command::new(program);
     command.args(arguments);
-    // These variables would select another cluster.
-    command.env_remove("RAFTCTL_ENDPOINT").env_remove("RAFTCTL_IDENTITY");
-    if let Some(name) = &context.global.cluster {
-        command.env("RAFTCTL_CLUSTER", name);
-    }
-    if context.environment.home.is_some() {
-        // The path may be relative, and the command may change its directory.
-        command.env("RAFTCTL_HOME", selection::home(&context.environment)?);
-    }
     for (name, value) in variables {
         match value {
             Some(value) => command.env(name, value),

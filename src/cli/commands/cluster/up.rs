@@ -22,7 +22,7 @@ use raftctl_diagnostic::{Exit, Failure};
 use super::{background, over_ssh, up_all, up_here};
 use crate::Context;
 use crate::base::files::create_home;
-use crate::entry::surroundings::note_unused_file;
+use crate::entry::surroundings::{file_of_first_cluster, note_unused_file};
 use crate::local::clusters::lock;
 use crate::targets::selection;
 
@@ -38,6 +38,9 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
     }
     if arguments.all {
         return up_all::run(context, &home, &arguments);
+    }
+    if arguments.are_plain() {
+        arguments.file = file_of_first_cluster(context, &home)?;
     }
     let mut request = Request::read(context, &home, arguments)?;
     if request.description.as_ref().is_some_and(|description| description.spec.has_hosts()) {

@@ -33,8 +33,8 @@ In the foreground, the logs of all nodes are printed, and Ctrl-C stops the nodes
 restarted. If the file was edited, the changes are applied node by node while the cluster keeps running; preview them
 with `raftctl cluster diff`. If this is interrupted, run the same command again to continue.")]
 pub struct Args {
-    /// Cluster file; `-` is stdin [default: the selected cluster, the only existing one, or a new `demo`; with
-    /// options that describe a cluster, such as --set or --fresh: `demo`]
+    /// Cluster file; `-` is stdin [default: the selected cluster, the only existing one, ./raftctl.yaml, or a new
+    /// `demo`; with options that describe a cluster, such as --set or --fresh: `demo`]
     #[arg(value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     pub file: Option<PathBuf>,
 
@@ -50,7 +50,7 @@ pub struct Args {
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
 
-    /// Address for the etcd v3 API (port 0 picks free ports), or `off`; short for --set etcd=ADDRESS
+    /// Address for the etcd v3 API (local nodes get consecutive ports, or free ones with port 0), or `off`; short for --set etcd=ADDRESS
     #[arg(long, value_name = "ADDRESS")]
     pub etcd: Option<String>,
 
@@ -118,4 +118,14 @@ pub struct Args {
     /// Skip the confirmation
     #[arg(long)]
     pub yes: bool,
+}
+
+impl Args {
+    /// Whether there is no argument but `--detach`, or `--dry-run`, which previews the same plan. The options that are
+    /// short for `--set` must be in `set`.
+    pub(super) fn are_plain(&self) -> bool {
+        let flags = [self.restart_nodes, self.adopt, self.external_ca, self.purge, self.fresh, self.yes];
+        let values = [self.file.is_some(), self.nodes.is_some(), self.name.is_some(), self.restore.is_some()];
+        !flags.contains(&true) && !values.contains(&true) && self.set.is_empty() && !self.earlier.is_used()
+    }
 }

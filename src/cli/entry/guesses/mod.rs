@@ -234,6 +234,11 @@ fn filled(pattern: &str, arguments: &[String]) -> Option<CommandLine> {
     let mut words: Vec<String> = pattern.split(' ').map(str::to_owned).collect();
     // The parser refuses a flag that stands twice.
     words.retain(|word| !(DRY_RUN.contains(&word.as_str()) && arguments.contains(word)));
+    if arguments.iter().any(|word| ["-n", "--lines", "--tail"].contains(&word.as_str()))
+        && let Some(at) = words.iter().position(|word| word == "--tail")
+    {
+        words.drain(at..at + 2);
+    }
     let position = words.iter().position(|word| is_placeholder(word));
     let first = arguments.first()?;
     // The argument may follow an option of another tool, as in `apply -f FILE`.

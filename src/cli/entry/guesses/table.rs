@@ -36,8 +36,10 @@ pub const GUESSES: &[Guess] = &[
     guess(&["CHECK"], "each kind of thing has its own command", &[
         ("for the health of the cluster", "status --check"), ("for its logs on disk", "log verify"),
         ("for a backup", "snapshot verify BACKUP"), ("for a cluster file", "config check YAML")]),
-    guess(&["health", "healthy", "healthcheck", "ping", "ready", "CHECK CLUSTER", "CHECK NODE", "SHOW health", "alarm", "endpoint"],
+    guess(&["health", "healthy", "healthcheck", "ping", "ready", "CHECK NODE", "SHOW health", "alarm", "endpoint"],
         "`status` shows all nodes, and --check reports whether they are healthy", &[("", "status --check")]),
+    guess(&["CHECK CLUSTER"], "a running cluster and its file have commands of their own", &[
+        ("for its health", "status --check"), ("for a cluster file", "config check YAML")]),
     guess(&["FOLLOW"], "each kind of thing has its own command", &[
         ("for a key", "watch KEY"), ("for the cluster", "top"), ("for the Raft log", "log show --tail 10 -f"),
         ("for the messages of the nodes", "cluster logs -f")]),
@@ -112,7 +114,7 @@ pub const GUESSES: &[Guess] = &[
         ("for its nodes", "status"), ("for its load", "top"), ("for its keys", "scan --sum"), ("for Prometheus", "metrics")]),
     guess(&["ui", "gui", "web", "dashboard", "browser", "visualize", "visualise", "open", "tui", "graph", "diagram"],
         "a cluster can be watched in a browser or in the terminal", &[("in a browser", "view"), ("in the terminal", "top")]),
-    guess(&["endpoints", "address", "addresses", "port", "url", "env", "SHOW endpoints"], "`status` shows the address of each node", &[("", "status")]),
+    guess(&["endpoints", "address", "addresses", "port", "url", "SHOW endpoints"], "`status` shows the address of each node", &[("", "status")]),
     guess(&["etcd", "etcdctl", "http", "api"], "nodes can serve the etcd API; see docs/develop/etcd-api.md",
         &[("", "cluster up -d --etcd 127.0.0.1:2379 --dry-run")]),
     guess(&["docker", "k8s", "kube", "helm", "service", "grafana"], "`generate` writes the files for other tools", &[("", "generate --help")]),

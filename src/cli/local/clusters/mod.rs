@@ -10,6 +10,7 @@ pub mod outcomes;
 mod progress_printer;
 mod ready;
 pub mod temporary;
+pub mod variables;
 
 use std::fs;
 use std::path::{Path, PathBuf};

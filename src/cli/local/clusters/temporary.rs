@@ -10,7 +10,8 @@ use raftctl_cluster::temporary::{self, TemporaryCluster as Library};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_node::wall_ms;
 
-use super::{ProgressPrinter, context_of, etcd_endpoints, start_failure, wait_until_ready};
+use super::variables::{self, Variable};
+use super::{ProgressPrinter, context_of, start_failure, wait_until_ready};
 use crate::Context;
 use crate::base::files::create_home;
 use crate::connection::shared_settings::change_shared;
@@ -58,25 +59,6 @@ impl LocalArgs {
         let source = Source::Size { cluster: word.to_owned(), nodes: usize::from(nodes) };
         TemporaryCluster::start(context, word, &source, &self.set, |_| {}, is_interrupted).map(Some)
     }
-}
-
-/// Settings of etcdctl, as in `ETCDCTL_DEBUG`, that select neither a cluster nor an identity. A command that runs with
-/// a temporary cluster keeps them, and all others are removed from its environment.
-const KEPT_ETCDCTL_SETTINGS: &[&str] = &[
-    "COMMAND_TIMEOUT",
-    "DEBUG",
-    "DIAL_TIMEOUT",
-    "HEX",
-    "KEEPALIVE_TIME",
-    "KEEPALIVE_TIMEOUT",
-    "MAX_RECV_BYTES",
-    "MAX_REQUEST_BYTES",
-    "WRITE_OUT",
-];
-
-/// Whether etcdctl could use another cluster or identity because of this variable.
-fn misleads_etcdctl(variable: &str) -> bool {
-    variable.strip_prefix("ETCDCTL_").is_some_and(|setting| !KEPT_ETCDCTL_SETTINGS.contains(&setting))
 }
 
 /// A temporary cluster. The caller must call `remove` or `keep` in the end.
@@ -134,26 +116,9 @@ impl TemporaryCluster {
         context
     }
 
-    /// Environment variables with which programs written for etcd find the nodes. The caller has to remove the
-    /// variables without a value: they select another cluster. If the nodes do not serve the etcd API, the settings of
-    /// etcdctl stay.
-    pub fn variables_of_etcd(&self) -> Result<Vec<(String, Option<String>)>, Failure> {
-        let endpoints = etcd_endpoints(&self.0.cluster, &[])?;
-        let Some(first) = endpoints.first() else { return Ok(vec![("RAFTCTL_HTTP".to_owned(), None)]) };
-        let is_encrypted = first.starts_with("https://");
-        let identity = self.0.cluster.directory.join("client");
-        let file = |name: &str| is_encrypted.then(|| identity.join(name).display().to_string());
-        let given = [
-            ("ETCDCTL_API", Some("3".to_owned())),
-            ("ETCDCTL_ENDPOINTS", Some(endpoints.join(","))),
-            ("ETCDCTL_CACERT", file("ca.pem")),
-            ("ETCDCTL_CERT", file("cert.pem")),
-            ("ETCDCTL_KEY", file("key.pem")),
-            ("RAFTCTL_HTTP", Some(if is_encrypted { first.clone() } else { format!("http://{first}") })),
-        ];
-        let inherited = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
-        let removed = inherited.filter(|name| misleads_etcdctl(name)).map(|name| (name, None));
-        Ok(removed.chain(given.map(|(name, value)| (name.to_owned(), value))).collect())
+    /// The variables with which a command finds this cluster.
+    pub fn variables(&self, context: &Context) -> Result<Vec<Variable>, Failure> {
+        variables::of_cluster(context, &self.0.cluster)
     }
 
     fn bring_up(
@@ -231,22 +196,6 @@ fn remove_leftovers(context: &Context, home: &Path) {
             Err(failure) => {
                 context.printer.warning(format_args!("{}, left behind by an interrupted command", failure.what))
             }
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn unknown_settings_of_etcdctl_are_removed_because_they_may_choose_another_cluster() {
-        for variable in ["ETCDCTL_DISCOVERY_SRV", "ETCDCTL_INSECURE_TRANSPORT", "ETCDCTL_AUTH_JWT_TOKEN", "ETCDCTL_NEW"]
-        {
-            assert!(misleads_etcdctl(variable), "{variable}");
-        }
-        for variable in ["ETCDCTL_WRITE_OUT", "ETCDCTL_COMMAND_TIMEOUT", "ETCD_NAME", "PATH"] {
-            assert!(!misleads_etcdctl(variable), "{variable}");
         }
     }
 }
