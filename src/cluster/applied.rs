@@ -47,7 +47,10 @@ pub fn unfinished_files(directory: &Path) -> Result<Vec<FlatSettings>, MakeError
 pub fn spec_without_file(cluster: &LocalCluster) -> Option<Spec> {
     let record = make::read_record(&cluster.directory).ok()?.filter(|record| record.file.is_none())?;
     let source = Source::Size { cluster: cluster.name.clone(), nodes: record.names().len() };
-    let spec = spec::read_to_start(&source, Some(&cluster.name), &record.options()).ok()?;
+    let mut spec = spec::read_to_start(&source, Some(&cluster.name), &record.options()).ok()?;
+    if record.has_generated_names() {
+        spec.name_counted_nodes(&record.names());
+    }
     let facts = spec.facts();
     let is_covered = |file: &FlatSettings| {
         node_names(file).iter().all(|name| node_names(&facts).contains(name))

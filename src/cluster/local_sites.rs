@@ -39,7 +39,12 @@ pub fn observe(cluster: &LocalCluster, goal: &Goal, needs: Needs) -> Result<(Obs
     let lost = NodesHere::of(cluster, nodes.iter().filter(is_started).cloned().collect()).lost;
     observed.sites = nodes.iter().map(|node| site(node, &lost)).collect();
     if let Some(description) = goal.description() {
-        let described = description.spec.nodes.iter().map(|node| &node.name);
+        let mut spec = description.spec.clone();
+        // `read_directory` reports a record that cannot be read.
+        if let Ok(Some(record)) = make::read_record(&cluster.directory) {
+            spec.name_counted_nodes(&record.names());
+        }
+        let described = spec.nodes.iter().map(|node| &node.name);
         let names: BTreeSet<&String> = described.chain(nodes.iter().map(|node| &node.name)).collect();
         observed.damaged = names.into_iter().filter_map(|name| lost::damaged(cluster, name)).collect();
     }

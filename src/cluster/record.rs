@@ -36,6 +36,12 @@ impl ClusterRecord {
         node_names(&self.facts)
     }
 
+    /// Whether the nodes have names such as n1 and n4, which raftctl gives to a number of nodes.
+    pub fn has_generated_names(&self) -> bool {
+        let is_generated = |name: &&str| name.strip_prefix('n').is_some_and(|number| number.parse::<u64>().is_ok());
+        !self.names().is_empty() && self.names().iter().all(is_generated)
+    }
+
     /// The settings with which the cluster was created, as `--set` options.
     pub fn options(&self) -> Vec<String> {
         let settings = self.facts.iter().filter(|(key, _)| !key.starts_with("nodes"));

@@ -128,7 +128,8 @@ fn name_taken(home: &Path, existing: &LocalCluster) -> Failure {
                 "{} has the admin identity of a cluster whose nodes are not here",
                 existing.directory.display()
             ))
-            .fix(("to start over, first delete what is left of it: ", purge))
+            .fix(("if its node has moved: ", raftctl("node").with("--data-dir DIR")))
+            .or_try(("to start over, if no other machine has a member that needs this identity: ", purge))
             .or_try(second);
     }
     failure

@@ -257,6 +257,9 @@ pub enum MemberDifference<'a> {
 /// The differences for a cluster whose nodes are managed by hand, in the order of the file. No plan can start such nodes.
 pub fn member_differences<'a>(config: &'a Config, file: &'a Spec) -> Vec<MemberDifference<'a>> {
     let mut found = Vec::new();
+    if file.is_counted && config.voters.len() == file.nodes.len() {
+        return found;
+    }
     for node in &file.nodes {
         let is_voter = config.member_named(&node.name).map(|member| config.is_voter(member.id));
         match (is_voter, node.role) {

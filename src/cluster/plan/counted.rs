@@ -35,9 +35,11 @@ pub(super) fn named(spec: &Spec, present: &PresentState) -> Spec {
     let stays =
         |one: &&CurrentMember| one.role != Some(MemberRole::Learner) && !one.is_leaving && !is_replaced(&one.name);
     let mut voters: Vec<&CurrentMember> = present.members.iter().filter(stays).collect();
-    // The listed nodes keep their places, on which their etcd ports depend. Those that joined last leave first.
+    // The listed nodes keep their places, on which their etcd ports depend. Of the others, those on this machine leave,
+    // the last to join first.
     let listed = present.earlier_files.first().map(node_names).unwrap_or_default();
-    voters.sort_by_key(|one| listed.iter().position(|name| *name == one.name).unwrap_or(listed.len()));
+    let place = |name: &str| listed.iter().position(|other| *other == name).unwrap_or(listed.len());
+    voters.sort_by_key(|one| (place(&one.name), one.config.is_some()));
     let new = (1..=count).map(|number| format!("n{number}")).filter(|name| voters.iter().all(|one| one.name != *name));
     let names: Vec<String> = voters.iter().map(|one| one.name.clone()).chain(new).take(count).collect();
     spec.name_counted_nodes(&names.iter().map(String::as_str).collect::<Vec<_>>());
@@ -48,15 +50,17 @@ pub(super) fn named(spec: &Spec, present: &PresentState) -> Spec {
 mod tests {
     use super::*;
     use crate::plan::steps::{Step, changes};
-    use crate::spec::parse;
+    use crate::spec::{NodeConfig, parse};
 
-    /// The steps to `nodes: {count}`, for a cluster with these voters whose file had `nodes: {before}`.
+    /// The steps to `nodes: {count}`, for a cluster with these voters whose file had `nodes: {before}`. Only those
+    /// whose names begin with `n` are on this machine.
     fn steps(before: usize, voters: &str, count: usize) -> Vec<String> {
         let spec = |count: usize| parse("file", &format!("cluster: demo\nnodes: {count}"), None, &[]).unwrap();
         let member = |name: &str| CurrentMember {
             name: name.to_owned(),
             role: Some(MemberRole::Voter),
             is_running: true,
+            config: name.starts_with('n').then(NodeConfig::default),
             ..CurrentMember::default()
         };
         let mut present = PresentState {
@@ -77,6 +81,8 @@ mod tests {
         assert_eq!(steps(3, "n1 n2 n3 n6 n7", 5), [""; 0]);
         assert_eq!(steps(3, "n1 n2 n3 edge", 5), ["add n4 as a voter"]);
         assert_eq!(steps(3, "n1 n2 n3 n4 n5 n6 n7", 5), ["remove n6", "remove n7"]);
+        assert_eq!(steps(1, "n1 n2 edge", 2), ["remove n2"]);
+        assert_eq!(steps(1, "n1 east west", 2), [""; 0]);
         assert_eq!(steps(5, "n1 n2 n3", 4), ["add n4 as a voter"]);
         assert_eq!(steps(3, "n1 n3 n4", 1), ["remove n3", "remove n4"]);
     }

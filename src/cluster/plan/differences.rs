@@ -234,7 +234,8 @@ impl Comparison<'_> {
         let was_always_listed = |name: &str| self.before.iter().all(|facts| node_names(facts).contains(&name));
         let word = |role: MemberRole| Some(role.word().to_owned());
         for one in self.present.members.iter().filter(|one| self.wanted(&one.name).is_none()) {
-            let is_extra_voter = is_resized && one.role == Some(MemberRole::Voter);
+            // As with `scale`, a voter that has joined from another machine stays.
+            let is_extra_voter = is_resized && one.role == Some(MemberRole::Voter) && one.config.is_some();
             let edited = was_listed(&one.name) || is_extra_voter;
             if edited {
                 found.removed.push(one.name.clone());

@@ -33,7 +33,9 @@ fn an_edited_number_of_nodes_gives_that_many_voters() {
     assert_eq!(up(2), 2, "the nodes are n1 and n3");
     assert!(!works(&home, "raftctl cluster up -d").stderr.contains("differs"));
     works(&home, "raftctl cluster diff");
-    works(&home, "raftctl cluster scale 3");
+    works(&home, r#"raftctl cluster scale 3; raftctl cluster stop n3; rm -r "$RAFTCTL_HOME/shop/nodes/n3""#);
+    assert_eq!(up(2), 3, "the file is unchanged");
+    assert!(home.0.path().join("shop/nodes/n3").is_dir(), "the lost node is replaced");
     assert_eq!(up(1), 1);
 }
 
@@ -92,7 +94,7 @@ fn a_node_that_was_started_by_hand_is_found_after_its_folder_has_moved() {
 
     works(&home, "raftctl cluster down; rm -r third");
     let refused = typed(&home, bootstrap).stderr;
-    let advice = refused.split_once("what is left of it: ").and_then(|(_, rest)| rest.lines().next());
+    let advice = refused.split_once("needs this identity: ").and_then(|(_, rest)| rest.lines().next());
     works(&home, &format!("{} --yes; {bootstrap}", advice.unwrap_or_else(|| panic!("{refused}"))));
 }
 

@@ -77,7 +77,7 @@ pub(super) fn original_description(cluster: &LocalCluster, set: &[String]) -> Re
                 .fix(("restore it; or, if it has moved: ", adopt)));
         }
         (Some(file), _) => read(cluster, &Source::File(file.clone()), set)?,
-        (None, Some(known)) if has_default_names(known) => of_size(cluster, known, set)?,
+        (None, Some(known)) if known.has_generated_names() => of_size(cluster, known, set)?,
         _ => {
             return Err(Failure::new(Code::InvalidFile, format!("{} has no cluster file", cluster.name))
                 .cause("it was not created from one")
@@ -118,12 +118,6 @@ fn of_size(cluster: &LocalCluster, known: &ClusterRecord, set: &[String]) -> Res
 
 fn read(cluster: &LocalCluster, source: &Source, overrides: &[String]) -> Result<Spec, Failure> {
     spec::read_to_start(source, Some(&cluster.name), overrides).map_err(|error| Failure::from(&error))
-}
-
-/// Whether the nodes are n1, n2 and so on, as `--nodes` names them.
-fn has_default_names(known: &ClusterRecord) -> bool {
-    let names = known.names();
-    !names.is_empty() && names.iter().zip(1..).all(|(name, number): (_, usize)| **name == format!("n{number}"))
 }
 
 #[cfg(test)]
