@@ -110,7 +110,7 @@ fn damage_failure(damaged: &Finding, arguments: &[PathBuf]) -> Failure {
     let rescue = raftctl("snapshot save").with(format_args!("rescued.db --from {}", paths.join(" ")));
     match file.kind {
         _ if damaged.kind == "etcd-member" => failure.fix(("keep a copy, and rescue the remaining data with ", rescue)),
-        "segment" | "log-directory" | "data-directory" | "etcd-log" => failure.fix(AFTER_DAMAGE),
+        "segment" | "log-directory" | "data-directory" | "node-directory" | "etcd-log" => failure.fix(AFTER_DAMAGE),
         "snapshot" if damaged.kind == "bundle" || Source::at(&file.path).data_dir().is_some() => {
             failure.fix(AFTER_DAMAGE)
         }

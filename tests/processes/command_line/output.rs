@@ -60,7 +60,7 @@ fn the_first_line_of_an_inspection_is_the_worst_that_was_found() {
     let [whole, removed] = [cluster.clone(), node("n3")].map(|path| path.display().to_string());
     for (path, exit, verdict) in [
         ("n1", 7, ": DAMAGED in "),
-        ("n2", 0, ": no log to check"),
+        ("n2", 7, ": DAMAGED in "),
         (&removed, 0, ": no damage found, but removed"),
         (&whole, 7, ": DAMAGED in "),
     ] {

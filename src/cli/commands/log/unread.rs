@@ -6,6 +6,7 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::nodes::{Nodes, Unread};
 use raftctl_recovery::log_failures::{not_read, walk_failure};
+use raftctl_storage::reader::WalkError;
 
 use crate::Context;
 
@@ -16,6 +17,12 @@ impl UnreadNodes {
     /// The logs that can be read; there is at least one.
     pub(super) fn logs_of(&self, context: &Context, nodes: &Nodes) -> Result<Vec<Source>, Failure> {
         let failure = |unread: &Unread| walk_failure(&unread.source, &unread.error);
+        // A file that is no log is a wrong argument, and no node.
+        let is_wrong =
+            |unread: &&Unread| matches!(unread.error, WalkError::NotALog { .. }) && unread.source.path.is_file();
+        if let Some(wrong) = nodes.unread.iter().find(is_wrong) {
+            return Err(failure(wrong));
+        }
         if nodes.sources().count() > 1 {
             nodes.unread.iter().for_each(|unread| context.printer.alert(not_read(unread)));
         }
