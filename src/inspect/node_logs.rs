@@ -4,9 +4,9 @@
 //! Each line has the name of its node. So the logs may be in the directories of a cluster, or copied into one directory
 //! from several machines.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::hash::BuildHasher as _;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -223,13 +223,13 @@ fn find(disk: &dyn Disk, root: &Path, endings: &[&str]) -> io::Result<Vec<PathBu
 #[derive(Default)]
 struct Seen {
     /// For the hash of each line, the number of the first log that has it.
-    logs: HashMap<u64, usize>,
+    logs: BTreeMap<u64, usize>,
     number: usize,
 }
 
 impl Seen {
     fn is_new(&mut self, line: &str) -> bool {
-        let hash = self.logs.hasher().hash_one(line);
+        let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(line);
         *self.logs.entry(hash).or_insert(self.number) == self.number
     }
 }
