@@ -736,6 +736,7 @@ const WITH_A_CLUSTER: &[(&str, &str)] = &[
     ("bundle", "a.tar"),
     ("cluster diff", ""),
     ("cluster status", ""),
+    ("cluster env", ""),
     ("cluster logs", ""),
     ("cluster heal", ""),
     ("cluster fault", "n1 --late 1ms"),

@@ -72,7 +72,7 @@ fn a_cluster_that_cannot_be_created_as_typed_is_created_as_advised() {
     assert_data(&home, "demo-2");
     is_solved(&home, "raftctl get colour", "E0202");
     works(&home, "raftctl get colour");
-    is_solved(&home, &format!("raftctl cluster up -d --name api --nodes 2 --etcd {}", free_address()), "E0210");
+    is_solved(&home, &format!("raftctl cluster up -d --name api --nodes 2 --set http={}", free_address()), "E0210");
     let restore = "raftctl snapshot restore b.snap --data-dir ./r --name r --listen 127.0.0.1:0 --new-cluster demo";
     is_solved(&home, restore, "E0219");
     let first = "raftctl node --bootstrap --prepare --cluster demo --name n1 --listen 127.0.0.1:0 --data-dir ./other";
