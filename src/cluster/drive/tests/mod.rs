@@ -92,7 +92,9 @@ static TEMPLATES: LazyLock<Vec<Spec>> = LazyLock::new(|| {
         "etcd: 0.0.0.0:2379\nraft: {election_timeout: 3s}",
     ];
     settings
-        .map(|lines| spec::parse("model", &format!("cluster: prod\nnodes: 1\n{lines}\n"), None, &[]).unwrap())
+        .map(|lines| {
+            spec::parse("model", &format!("cluster: prod\nnodes: [{{name: n1}}]\n{lines}\n"), None, &[]).unwrap()
+        })
         .into()
 });
 
