@@ -276,7 +276,7 @@ pub(crate) fn used_bytes(file: &dyn DiskFile, offset: u64) -> io::Result<u64> {
     loop {
         let mut unreadable = Vec::new();
         let length = read_past_errors(file, &mut buffer, start, &mut unreadable)?;
-        if let Some(last) = buffer[..length].iter().rposition(|byte| *byte != 0) {
+        if let Some(last) = last_used(&buffer[..length]) {
             used = start + last as u64 + 1 - offset;
         }
         if let Some(last) = unreadable.last() {
@@ -295,10 +295,18 @@ fn available_bytes(file: &dyn DiskFile, start: u64, bytes_max: usize) -> io::Res
     Ok(usize::try_from(left).unwrap_or(usize::MAX).min(bytes_max))
 }
 
+/// The place of the last byte that is not zero. It compares whole blocks, because a segment ends in megabytes of zeros.
+fn last_used(bytes: &[u8]) -> Option<usize> {
+    const ZEROS: &[u8] = &[0; 1024];
+    let block = bytes.chunks(ZEROS.len()).rposition(|block| block != &ZEROS[..block.len()])?;
+    bytes[..bytes.len().min((block + 1) * ZEROS.len())].iter().rposition(|byte| *byte != 0)
+}
+
 /// Places that may begin a marker or a record: the byte at 12 is a marker's kind, or the one at 11 has a record's
 /// version.
 fn candidates(bytes: &[u8], probed: usize, width: usize) -> impl Iterator<Item = usize> {
-    let end = probed.min((bytes.len() + 1).saturating_sub(width));
+    // Neither of these bytes is zero.
+    let end = probed.min((bytes.len() + 1).saturating_sub(width)).min(last_used(bytes).unwrap_or(0));
     (0..end).filter(move |at| {
         let is_marker = bytes[at + 12] == MARKER_KIND && u32_at(bytes, at + 8) == MARKER_LENGTH;
         is_marker || RecordHeader::claims_version(bytes[at + 11])
