@@ -461,10 +461,16 @@ fn a_connection_takes_thousands_of_messages_at_once() {
         .collect();
     let mut answers = BufReader::new(stream.try_clone().expect("there is a descriptor"));
     std::thread::scope(|scope| {
-        scope.spawn(|| (&stream).write_all(&sent).expect("it is taken"));
+        let (send, unsent) = std::sync::mpsc::channel();
+        send.send(sent).expect("it is received");
+        scope.spawn(|| unsent.into_iter().for_each(|bytes| (&stream).write_all(&bytes).expect("it is taken")));
         let (mut renewed, mut watching) = (0, 0);
         while (renewed, watching) != (RENEWALS, WATCHES) {
-            match next_frame(&mut answers) {
+            let (head, payload) = next_frame_or_goaway(&mut answers);
+            match head {
+                (7, ..) => panic!("the connection is refused: {}", String::from_utf8_lossy(&payload)),
+                // On a busy machine, the answers take longer than the node waits for the reply to its ping.
+                (6, 0, _) => send.send(frame(8, 6, 1, 0, &payload)).expect("it is received"),
                 (0, _, id) if id == leases => renewed += 1,
                 (0, _, id) if id == watches => watching += 1,
                 (kind @ (1 | 3), flags, id) if id >= leases => assert!(kind == 1 && flags & 1 == 0, "stream {id} ends"),
