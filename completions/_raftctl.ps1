@@ -2904,7 +2904,8 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
         }
         'raftctl;cluster;isolate' {
             [CompletionResult]::new('--from', '--from', [CompletionResultType]::ParameterName, 'Cut only the links to this node, or to several as in n3,n4 [default: to all others]')
-            [CompletionResult]::new('--for', '--for', [CompletionResultType]::ParameterName, 'Restore the links after this time [default: on `cluster heal`, or when the node stops]')
+            [CompletionResult]::new('--client', '--client', [CompletionResultType]::ParameterName, 'Cut off this client from all nodes: the name in its certificate, or its etcd user')
+            [CompletionResult]::new('--for', '--for', [CompletionResultType]::ParameterName, 'Restore the links after this time [default: on `cluster heal`, or when an isolated node stops]')
             [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
@@ -2929,7 +2930,8 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--slow-disk', '--slow-disk', [CompletionResultType]::ParameterName, 'Latency to add to each disk write, at most 2s')
             [CompletionResult]::new('--disk-delay', '--disk-delay', [CompletionResultType]::ParameterName, 'Latency to add to each disk write, at most 2s')
             [CompletionResult]::new('--from', '--from', [CompletionResultType]::ParameterName, 'Affect only the link to this node [default: the links to all other nodes]')
-            [CompletionResult]::new('--for', '--for', [CompletionResultType]::ParameterName, 'Duration of the faults, at most 10m')
+            [CompletionResult]::new('--client', '--client', [CompletionResultType]::ParameterName, 'The client for --lose-reply: the name in its certificate, or its etcd user')
+            [CompletionResult]::new('--for', '--for', [CompletionResultType]::ParameterName, 'Duration of the faults, at most 10m [default: 30s; with --lose-reply: until the write]')
             [CompletionResult]::new('--cluster', '--cluster', [CompletionResultType]::ParameterName, 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]')
             [CompletionResult]::new('--endpoint', '--endpoint', [CompletionResultType]::ParameterName, 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]')
             [CompletionResult]::new('--identity', '--identity', [CompletionResultType]::ParameterName, 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]')
@@ -2939,6 +2941,7 @@ Register-ArgumentCompleter -Native -CommandName 'raftctl' -ScriptBlock {
             [CompletionResult]::new('--color', '--color', [CompletionResultType]::ParameterName, 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]')
             [CompletionResult]::new('--campaign', '--campaign', [CompletionResultType]::ParameterName, 'Make the nodes start an election now, as if their election timeout had expired')
             [CompletionResult]::new('--one-way', '--one-way', [CompletionResultType]::ParameterName, 'Delay or drop only what NODE sends')
+            [CompletionResult]::new('--lose-reply', '--lose-reply', [CompletionResultType]::ParameterName, 'Apply the next write of --client, and lose its reply')
             [CompletionResult]::new('-q', '-q', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
             [CompletionResult]::new('--quiet', '--quiet', [CompletionResultType]::ParameterName, 'Print only errors to stderr')
             [CompletionResult]::new('-v', '-v', [CompletionResultType]::ParameterName, 'Print more details to stderr')

@@ -1564,7 +1564,7 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__cluster__subcmd__fault)
-            opts="-o -q -v -h --delay --late --jitter --loss --disk-delay --slow-disk --campaign --from --one-way --for --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --delay --late --jitter --loss --disk-delay --slow-disk --campaign --from --one-way --lose-reply --client --for --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1595,6 +1595,10 @@ _raftctl() {
                     return 0
                     ;;
                 --from)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --client)
                     COMPREPLY=()
                     return 0
                     ;;
@@ -1686,13 +1690,17 @@ _raftctl() {
             return 0
             ;;
         raftctl__subcmd__cluster__subcmd__isolate)
-            opts="-o -q -v -h --from --one-way --for --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
+            opts="-o -q -v -h --from --one-way --client --for --cluster --endpoint --identity --output --timeout --color --quiet --verbose --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
                 --from)
+                    COMPREPLY=()
+                    return 0
+                    ;;
+                --client)
                     COMPREPLY=()
                     return 0
                     ;;

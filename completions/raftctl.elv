@@ -2765,7 +2765,8 @@ set edit:completion:arg-completer[raftctl] = {|@words|
         }
         &'raftctl;cluster;isolate'= {
             cand --from 'Cut only the links to this node, or to several as in n3,n4 [default: to all others]'
-            cand --for 'Restore the links after this time [default: on `cluster heal`, or when the node stops]'
+            cand --client 'Cut off this client from all nodes: the name in its certificate, or its etcd user'
+            cand --for 'Restore the links after this time [default: on `cluster heal`, or when an isolated node stops]'
             cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
@@ -2789,7 +2790,8 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --slow-disk 'Latency to add to each disk write, at most 2s'
             cand --disk-delay 'Latency to add to each disk write, at most 2s'
             cand --from 'Affect only the link to this node [default: the links to all other nodes]'
-            cand --for 'Duration of the faults, at most 10m'
+            cand --client 'The client for --lose-reply: the name in its certificate, or its etcd user'
+            cand --for 'Duration of the faults, at most 10m [default: 30s; with --lose-reply: until the write]'
             cand --cluster 'Local cluster, context or cluster file to use [env: RAFTCTL_CLUSTER]'
             cand --endpoint 'Node addresses, host:port, comma-separated; repeatable [env: RAFTCTL_ENDPOINT]'
             cand --identity 'Directory with the client certificate and key, for use with --endpoint [env: RAFTCTL_IDENTITY]'
@@ -2799,6 +2801,7 @@ set edit:completion:arg-completer[raftctl] = {|@words|
             cand --color 'When to use colour [default: auto] [env: RAFTCTL_COLOR; NO_COLOR is respected]'
             cand --campaign 'Make the nodes start an election now, as if their election timeout had expired'
             cand --one-way 'Delay or drop only what NODE sends'
+            cand --lose-reply 'Apply the next write of --client, and lose its reply'
             cand -q 'Print only errors to stderr'
             cand --quiet 'Print only errors to stderr'
             cand -v 'Print more details to stderr'

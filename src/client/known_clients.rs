@@ -29,7 +29,12 @@ impl Client {
         replies.iter().all(|reply| matches!(reply, Ok(_) | Err(ClientError::Invalid { .. })))
     }
 
-    async fn ask_each(&mut self, nodes: &[NodeId], ask: &WireAsk, wait: Duration) -> Vec<Result<Reply, ClientError>> {
+    pub(crate) async fn ask_each(
+        &mut self,
+        nodes: &[NodeId],
+        ask: &WireAsk,
+        wait: Duration,
+    ) -> Vec<Result<Reply, ClientError>> {
         assert_eq!(self.open(), 0, "all members are asked while nothing else is open");
         let (now, wait) = (self.now(), wait.max(raftctl_transport::tunnel::patience()));
         for (token, node) in (0..).zip(nodes) {

@@ -208,6 +208,8 @@ impl Access {
         let (account, principals) = (self.budget.account(&principal.name), Arc::clone(&self.principals));
         let stream_window_bytes = self.budget.capacity().stream_bytes();
         let first_waiting = tokio::sync::Semaphore::new(raftctl_memory::FIRST_CALLS);
+        let link = principals.faults.isolation.link();
+        link.note_certificate(&principal.name);
         let client = Client {
             connection,
             principal,
@@ -217,6 +219,7 @@ impl Access {
             needs_password,
             certified,
             principals,
+            link,
         };
         let login = Login::new(holder.map_or(Credential::Nobody, credential), Some(Arc::new(client)));
         Caller {

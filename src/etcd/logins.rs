@@ -26,6 +26,7 @@ use raftctl_observe::client_meter::LoadCounter;
 use raftctl_raft::{Index, NodeId};
 use raftctl_transport::budget::Account;
 use raftctl_transport::identity::{Identity, Signature, Subject};
+use raftctl_transport::isolation::ClientLink;
 use ring::digest::{SHA256, digest};
 use tokio::time::timeout;
 
@@ -64,6 +65,8 @@ pub struct Login {
     pub client: Option<Arc<Client>>,
     /// For a call that shows a password: its place among those that wait.
     pub place: Option<Arc<Place>>,
+    /// Whether the node makes the call by itself, so that no client waits for its reply.
+    pub is_of_node: bool,
 }
 
 /// The client of a connection.
@@ -80,6 +83,7 @@ pub struct Client {
     pub needs_password: bool,
     pub certified: Option<Certified>,
     pub principals: Arc<Principals>,
+    pub link: Arc<ClientLink>,
 }
 
 /// The proof that a program is a user of the etcd API.
@@ -100,12 +104,12 @@ pub enum Credential {
 
 impl Login {
     pub fn new(credential: Credential, client: Option<Arc<Client>>) -> Login {
-        Login { credential, client, place: None }
+        Login { credential, client, place: None, is_of_node: false }
     }
 
     /// The login for calls that this node makes for programs whose rights it has checked.
     pub fn of_node() -> Login {
-        Login::new(Credential::Certificate { user: ROOT.into() }, None)
+        Login { is_of_node: true, ..Login::new(Credential::Certificate { user: ROOT.into() }, None) }
     }
 
     pub fn principal(&self) -> Option<&Principal> {
@@ -136,6 +140,24 @@ impl Login {
         match &self.client {
             Some(client) => client.principals.gate.enter(&client.principal, work).await,
             None => Pass::default(),
+        }
+    }
+
+    /// As `ClientLink::pass_as`.
+    pub async fn pass_as(&self, user: &Arc<str>) {
+        if let Some(client) = &self.client {
+            client.link.pass_as(user).await;
+        }
+    }
+
+    /// Breaks the connection if the reply to this write has to be lost.
+    #[cold]
+    pub fn lose_reply(&self, index: Index) {
+        let Some(Client { principal, principals, link, .. }) = self.client.as_deref() else { return };
+        let user =
+            if let Credential::Password { user, .. } = &self.credential { user } else { principal.name.as_str() };
+        if !self.is_of_node && principals.faults.lose_reply(&[&principal.name, user], index) {
+            link.break_off();
         }
     }
 
@@ -323,6 +345,9 @@ impl Service {
             let token = token.to_str().unwrap_or_default();
             let credential = self.login_of(token.strip_prefix("Bearer ").unwrap_or(token)).await;
             login.credential = credential.unwrap_or(Credential::InvalidToken);
+            if let Credential::Password { user, .. } = &login.credential {
+                login.pass_as(user).await;
+            }
         }
         if path == AUTHENTICATE {
             let address = login.principal().and_then(|principal| principal.address);

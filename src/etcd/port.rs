@@ -23,6 +23,7 @@ use raftctl_memory::{Class, connection_bytes};
 use raftctl_node::StateHandle;
 use raftctl_observe::EtcdLimit;
 use raftctl_transport::connection_threads::ConnectionThreads;
+use raftctl_transport::isolation::LinkStream;
 use raftctl_transport::open_files::is_reserved;
 use raftctl_transport::own_waker::{OwnWaker, with_own_waker};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -184,6 +185,8 @@ async fn serve_http(
 ) {
     let _metered = service.meter.connected();
     let progress = Arc::new(Progress::new());
+    let link = &caller.login.client.as_ref().expect("only the node itself calls without a client").link;
+    let stream = LinkStream::new(stream, Arc::clone(link));
     let stream = CorkedStream::new(ObservedStream::new(stream, &progress, service.account(&caller.login).clone()));
     let mut calls = Calls::default();
     let new_calls = calls.new_calls();

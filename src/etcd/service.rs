@@ -566,10 +566,16 @@ impl Service {
             let pass = turn.await.map_err(|_| Failure::TOO_MANY)?;
             call.keep();
             let held = (pass, call.answer_memory.cloned());
+            let may_lose_reply = self.principals.faults.may_lose_reply(&command);
             let written = self.writes.write(command.freeze(), call.login, held, call.deadline.into_std()).await?;
             self.reads.note_written(written.revision);
             match refused_user(&written.outcome) {
-                None => return Ok(written),
+                None => {
+                    if may_lose_reply {
+                        call.login.lose_reply(written.revision);
+                    }
+                    return Ok(written);
+                }
                 // This node did not know that users are needed.
                 Some(UsersError::UserEmpty) if user.is_none() => self.note_needed_users(true),
                 Some(error) => return Err(call.login.refuse_user(error)),

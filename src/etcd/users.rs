@@ -108,6 +108,7 @@ impl Service {
     /// Gives a token for a password. If the password changes meanwhile, the token is invalid.
     async fn authenticate(&self, login: &Login, request: PasswordRequest) -> Result<AuthenticateResponse, Failure> {
         let PasswordRequest { name, password } = request;
+        login.pass_as(&name.as_str().into()).await;
         let view = self.position(false).await?;
         let Some(users) = &view.users else { return Err(login.user(None).err().unwrap_or(Failure::NO_USERS)) };
         let hash = users.users().get(&name).and_then(|user| user.password_hash.clone());

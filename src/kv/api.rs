@@ -32,7 +32,7 @@ pub use administration::{
 pub use codes::{DAMAGE_REASON, MEMORY_REASON, NO_PROGRAM, Unavailability, is_about_memory};
 pub use connections::{CertificateProblem, ConnectionLost, DialError};
 pub use facts::{ArchiveFacts, CheckFacts, NodeFacts, OldestState, ProgramFacts, WitnessFacts};
-pub use faults::{FAULT_DELAY_MAX, FAULT_TIME_MAX, FaultRequest, InjectedFaults};
+pub use faults::{ClientNames, FAULT_DELAY_MAX, FAULT_TIME_MAX, FaultRequest, InjectedFaults};
 pub use files::FilePart;
 pub use judgement::{Judgement, MemberHealth};
 pub use problem_kind::ProblemKind;

@@ -106,6 +106,7 @@ pub struct EventLoop {
     pub cuts: Cuts,
     /// Links and disk that are slow or lossy on purpose.
     pub faults: Faults,
+    pub(crate) client_faults: crate::client_faults::ClientFaultWatch,
     pub log: Arc<Log>,
     pub facts: ProcessInfo,
     pub sync_latency: Arc<SyncLatency>,
@@ -342,7 +343,8 @@ impl EventLoop {
         }
         let stop = stopping.map(|stopping| stopping.deadline(self.replica.is_saving_program()));
         let story = self.story.deadline();
-        let faults = [self.cuts.next_end(), self.faults.end()].into_iter().flatten().min();
+        let faults =
+            [self.cuts.next_end(), self.faults.end(), self.client_faults.next_read].into_iter().flatten().min();
         let writes = self.pacing.next_check(|| self.clock.now());
         // A busy journal wakes the loop by itself.
         let held = batching.deadline().filter(|_| self.journal.is_idle());
@@ -383,12 +385,7 @@ impl EventLoop {
         // A timer or another request may have begun this turn, while network events have to wait for the journal.
         let can_take = self.takes_events();
         let (now, wall) = (gather(arrived, can_take, &mut self.events, bytes_of, || self.clock.now()), wall_ms());
-        if self.cuts.expire(now) {
-            self.note_cuts();
-        }
-        if self.faults.expire(now) {
-            self.apply_faults();
-        }
+        self.expire_faults(now);
         self.follow_condition(now);
         self.quotas.measure(now, &self.replica);
         self.release_paced_writes(now, wall);
@@ -499,6 +496,10 @@ impl EventLoop {
                 self.log_refused_client(&client, address, &because)
             }
             TransportEvent::ClientOpened { client, address, subject, speaks, certificate } => {
+                // A command must not see a fault that has just ended.
+                if self.client_faults.next_read.is_some() {
+                    self.follow_client_faults();
+                }
                 self.take_client(client, address, subject, speaks, certificate);
             }
         }
@@ -547,20 +548,8 @@ impl EventLoop {
                 Err(Refused::Invalid { because: because.to_owned() })
             }
             RequestBody::Metrics => Ok(Answer::Metrics(self.metrics(now))),
-            RequestBody::Cut { links, lasts } => {
-                let end = lasts.map(|span| now + span);
-                let core = self.replica.core();
-                let cut = self.cuts.cut(&links, end, core.id(), core.config());
-                cut.inspect(|_| self.note_cuts()).map(Answer::Links)
-            }
-            RequestBody::Heal { peers } => {
-                if self.faults.heal(&peers) {
-                    self.apply_faults();
-                }
-                let links = self.cuts.heal(&peers);
-                self.note_cuts();
-                Ok(Answer::Links(links))
-            }
+            RequestBody::Cut { links, lasts } => self.cut(&links, lasts.map(|span| now + span)).map(Answer::Links),
+            RequestBody::Heal { peers } => Ok(Answer::Links(self.heal(&peers))),
             _ => {
                 if let Some(request) =
                     self.pacing.admit(now, client, request, self.replica.machine().map(), &self.transport)
@@ -604,14 +593,9 @@ impl EventLoop {
         self.pacing.note_answered(client, response.id);
         self.scheduling.note_answered(now, client, &response);
         response.facts = self.facts_for(&response.answer);
-        self.transport.answer(client, response);
-    }
-
-    fn note_cuts(&mut self) {
-        self.story.note_cuts(self.clock.now(), self.replica.core(), &self.cuts.links());
-        match self.cuts.links().is_empty() {
-            true => self.log.line(Level::Info, "all network links are restored"),
-            false => self.log.problem(Level::Warn, Code::LinksCut.as_str(), &self.cuts.describe(|id| self.name_of(id))),
+        match self.loses_reply(client, &response) {
+            true => self.transport.lose_reply(client),
+            false => self.transport.answer(client, response),
         }
     }
 

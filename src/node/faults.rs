@@ -6,7 +6,7 @@ use core::time::Duration;
 
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::{
-    Answer, ClientId, FAULT_DELAY_MAX, FAULT_TIME_MAX, FaultRequest, InjectedFaults, Refused, Response,
+    Answer, ClientId, CutLinks, FAULT_DELAY_MAX, FAULT_TIME_MAX, FaultRequest, InjectedFaults, Refused, Response,
 };
 use raftctl_observe::Level;
 use raftctl_raft::{Config, NodeId, Time};
@@ -104,6 +104,43 @@ impl EventLoop {
         self.answer(client, Response { id, answer });
     }
 
+    pub(crate) fn cut(&mut self, links: &CutLinks, end: Option<Time>) -> Result<CutLinks, Refused> {
+        let core = self.replica.core();
+        self.cuts.cut(links, end, core.id(), core.config()).inspect(|_| self.note_cuts())
+    }
+
+    /// Ends the faults of the links with `peers`, or all faults. Returns the links that are still cut.
+    pub(crate) fn heal(&mut self, peers: &[NodeId]) -> CutLinks {
+        if self.faults.heal(peers) {
+            self.apply_faults();
+        }
+        self.follow_client_faults();
+        let links = self.cuts.heal(peers);
+        self.note_cuts();
+        links
+    }
+
+    /// Ends the faults whose time has passed.
+    pub(crate) fn expire_faults(&mut self, now: Time) {
+        if self.cuts.expire(now) {
+            self.note_cuts();
+        }
+        if self.faults.expire(now) {
+            self.apply_faults();
+        }
+        if self.client_faults.next_read.is_some_and(|due| due <= now) {
+            self.follow_client_faults();
+        }
+    }
+
+    fn note_cuts(&mut self) {
+        self.story.note_cuts(self.clock.now(), self.replica.core(), &self.cuts.links());
+        match self.cuts.links().is_empty() {
+            true => self.log.line(Level::Info, "all network links are restored"),
+            false => self.log.problem(Level::Warn, Code::LinksCut.as_str(), &self.cuts.describe(|id| self.name_of(id))),
+        }
+    }
+
     /// Applies the faults of links again after a peer has connected, because its address may have changed.
     pub(crate) fn update_fault_addresses(&self) {
         if !self.faults.present().is_empty() {
@@ -112,7 +149,7 @@ impl EventLoop {
     }
 
     /// Applies the present faults to links and disk, and writes them to the log.
-    pub(crate) fn apply_faults(&mut self) {
+    fn apply_faults(&mut self) {
         let faults = self.faults.present();
         self.transport.set_packet_faults(faults);
         self.journal.set_slow_disk(faults.slow_disk);
@@ -130,8 +167,6 @@ impl EventLoop {
 
 #[cfg(test)]
 mod tests {
-    use raftctl_kv::api::CutLinks;
-
     use super::*;
     use crate::testing::config;
 

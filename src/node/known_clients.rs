@@ -213,7 +213,7 @@ impl EventLoop {
         self.answer_about_clients(client, id, merged.map(|()| Vec::new()));
     }
 
-    fn answer_about_clients(&mut self, client: ClientId, id: u64, result: Result<Vec<u8>, Refused>) {
+    pub(crate) fn answer_about_clients(&mut self, client: ClientId, id: u64, result: Result<Vec<u8>, Refused>) {
         let answer = match result {
             Ok(result) => WireAnswer::Found { result, at: Index(0) },
             Err(because) => WireAnswer::Plain(Answer::Refused(because)),
@@ -238,9 +238,10 @@ impl EventLoop {
         clients
     }
 
-    /// Certificates that expire soon, and an open rotation, which the leader reports for the whole cluster.
+    /// Certificates that expire soon, injected faults, and an open rotation, which the leader reports for the whole cluster.
     pub(crate) fn client_problems(&self) -> Vec<Problem> {
         let mut problems = self.expiry_problems();
+        problems.extend(self.services.principals.faults.problems());
         problems.extend(self.services.principals.list.outlived_note());
         if self.replica.is_leader() && self.replica.core().config().trust.authorities.len() > 1 {
             let message = "a CA rotation is open, so the old CA is still trusted";

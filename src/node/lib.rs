@@ -13,6 +13,7 @@ mod access_control;
 mod backup;
 mod batching;
 mod cert_renewal;
+pub mod client_faults;
 mod client_rights;
 mod clock;
 mod condition;

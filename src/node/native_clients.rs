@@ -190,6 +190,7 @@ impl NativeClients {
             let own = format!("client {} ", connection.principal.name);
             let anonymous = [
                 (Code::QuotaFull, "the quota of a client is full"),
+                (Code::InjectedFault, "another client has a fault on purpose"),
                 (Code::KnownClientExpiring, "the certificate of another client has expired, or expires soon"),
             ];
             for problem in facts.problems.iter_mut().filter(|problem| !problem.message.contains(&own)) {

@@ -18,6 +18,7 @@ use raftctl_replica::shares::IdentityId;
 use raftctl_transport::identity::{CertificateFacts, ClientRole, ClientRules, Subject};
 use tokio::sync::watch;
 
+use crate::client_faults::ClientFaults;
 use crate::gate::Gate;
 use crate::known_clients::ClientList;
 
@@ -32,6 +33,7 @@ pub struct Principals {
     pub meter: ClientMeter,
     pub gate: Arc<Gate>,
     pub refusals: RefusalLog,
+    pub faults: ClientFaults,
     pub(crate) list: ClientList,
     has_authors: AtomicBool,
     /// The users of the etcd API; none while its authentication is disabled.
@@ -64,11 +66,12 @@ pub struct Principal {
 }
 
 impl Principals {
-    pub(crate) fn new(list: ClientList, refusals: RefusalLog) -> Principals {
+    pub(crate) fn new(list: ClientList, refusals: RefusalLog, faults: ClientFaults) -> Principals {
         Principals {
             gate: Gate::new(),
             meter: ClientMeter::default(),
             refusals,
+            faults,
             list,
             has_authors: AtomicBool::new(false),
             users: watch::Sender::new(None),

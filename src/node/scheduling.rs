@@ -116,6 +116,7 @@ impl EventLoop {
         if let Err(because) = self.admit(client, &mut ask) {
             return self.answer(client, Response { id, answer: Answer::Refused(because) });
         }
+        self.watch_write(client, id, &ask);
         match ask {
             // Its answer would be refused, so it gets no read round.
             WireAsk::Plain(RequestBody::Read { query: Query::Scan { .. }, .. })
@@ -134,6 +135,7 @@ impl EventLoop {
             }
             WireAsk::Story(request) => self.take_story_request(now, client, id, request),
             WireAsk::InjectFaults(request) => self.take_fault_request(now, client, id, *request),
+            WireAsk::ReadClientFaults => self.take_client_fault_request(client, id),
             WireAsk::ReadFile(part) => self.take_file_request(client, id, part),
             WireAsk::ListClients => self.list_clients(client, id),
             WireAsk::ShareClients(list) => self.take_shared_clients(client, id, &list),

@@ -21,6 +21,7 @@ use raftctl_transport::{LocalNode, free_port};
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
+use crate::client_faults::ClientFaults;
 use crate::event_loop::ProcessInfo;
 use crate::http::{self, PageRequest};
 use crate::journal_thread::describe;
@@ -90,13 +91,14 @@ impl Services {
         file: &NodeFile,
         facts: &mut ProcessInfo,
         log: &Arc<Log>,
+        faults: ClientFaults,
         (membership, local, budget, etcd): (&MembershipSync, LocalNode, &Arc<Budget>, Option<OpenedPort>),
     ) -> Services {
         let (pages, page_requests) = mpsc::channel(http::CONNECTIONS_MAX);
         let (held, running) = mpsc::channel(1);
         let (turn, state_queries) = PendingQueries::new(pages.clone());
         let queries = Queries::new(turn.clone());
-        let principals = principals(membership, local.clone(), log);
+        let principals = principals(membership, local.clone(), faults, log);
         let (mut new_file, mut etcd_meter) = (file.clone(), None);
         if let Some(wanted) = file.http {
             match http::start(wanted, pages).await {
@@ -148,11 +150,7 @@ impl Services {
                 }
             }
         }
-        if new_file != *file
-            && let Err(error) = new_file.write(dir)
-        {
-            log.line(Level::Warn, &format!("cannot save the chosen ports in node.yaml: {}", describe(&error)));
-        }
+        save_ports(dir, file, &new_file, log);
         Services { page_requests, state_queries, queries, turn, principals, etcd_meter, running }
     }
 
@@ -219,8 +217,16 @@ fn own_address(file: &NodeFile) -> String {
     raftctl_transport::host_names::on_own_machine(listen).to_string()
 }
 
-fn principals(membership: &MembershipSync, local: LocalNode, log: &Arc<Log>) -> Arc<Principals> {
+fn save_ports(dir: &Path, file: &NodeFile, new_file: &NodeFile, log: &Log) {
+    if new_file != file
+        && let Err(error) = new_file.write(dir)
+    {
+        log.line(Level::Warn, &format!("cannot save the chosen ports in node.yaml: {}", describe(&error)));
+    }
+}
+
+fn principals(membership: &MembershipSync, local: LocalNode, faults: ClientFaults, log: &Arc<Log>) -> Arc<Principals> {
     let access = &membership.access;
     let list = ClientList::open(access.directory(), access.identity().clone(), local, log);
-    Arc::new(Principals::new(list, RefusalLog::new(Arc::clone(log))))
+    Arc::new(Principals::new(list, RefusalLog::new(Arc::clone(log)), faults))
 }

@@ -35,6 +35,7 @@ use tokio::sync::{mpsc, watch};
 pub use self::error::NodeError;
 use self::error::is_refused_by_system;
 use crate::access_control::{AccessControl, renew_with_own_key};
+use crate::client_faults::{ClientFaultFiles, ClientFaults};
 use crate::clock::{Clock, wall_ms};
 use crate::copies::Copies;
 use crate::cuts::Cuts;
@@ -335,7 +336,9 @@ async fn run_until_stopped(
     let run_file = register_process(&options.dir).map_err(NodeError::RunFile)?;
     let mut facts = facts(&options, &file, &run_file, found.settings.election_timeout);
     let parts = (&membership, transport.local_node(), memory.budget(), etcd);
-    let services = Services::start(&options.dir, &file, &mut facts, &log, parts).await;
+    let allows_faults = options.supervision != Supervision::None;
+    let faults = ClientFaults::start(&transport, ClientFaultFiles::of_node(&options.dir).filter(|_| allows_faults));
+    let services = Services::start(&options.dir, &file, &mut facts, &log, faults, parts).await;
     let replacement = super::replaced::ReplacementWatch::open(&options.dir, &log);
     let links = (services.turn.clone(), replacement.shared.clone());
     let old_volume = super::backup::start(&options, &file, (&found, &known), links, &log, &mut facts)?;
@@ -353,7 +356,7 @@ async fn run_until_stopped(
         logged_checks: super::self_checks::start(&options.dir, &file, &log, &mut replica, clock.now()),
         old_nodes: super::former_nodes::OldNodeSearch::start(&options.dir, &log),
         program: start_program(&options, &log, &mut replica)?,
-        story: StoryRecorder::start(clock, options.supervision != Supervision::None, replica.core(), &options.dir),
+        story: StoryRecorder::start(clock, allows_faults, replica.core(), &options.dir),
         old_volume,
         replacement,
         clock,
@@ -364,8 +367,9 @@ async fn run_until_stopped(
         transport,
         membership,
         events,
-        cuts: Cuts::new(options.supervision != Supervision::None),
-        faults: Faults::new(options.supervision != Supervision::None),
+        cuts: Cuts::new(allows_faults),
+        faults: Faults::new(allows_faults),
+        client_faults: Default::default(),
         log,
         facts,
         sync_latency,
@@ -388,6 +392,7 @@ async fn run_until_stopped(
         new_witness: NewWitness::default(),
     };
     event_loop.log.line(Level::Info, &event_loop.story.names().line());
+    event_loop.follow_client_faults();
     let ended = event_loop.run(&mut shutdown).await;
     close(event_loop, ended, &options.dir).await
 }

@@ -80,6 +80,18 @@ pub enum NodeEvent {
     },
     /// Links and disk are neither slow nor lossy any more.
     FullSpeed,
+    /// From now on, this node and this client do not reach each other.
+    ClientIsolated {
+        client: String,
+    },
+    ClientHealed {
+        client: String,
+    },
+    /// The write of this client at `index` was applied, and the node has dropped its reply on purpose.
+    ReplyLost {
+        client: String,
+        index: Index,
+    },
     /// This leader hands over, because its `part`, the disk or the link, is much slower than those of its followers.
     SlowLeader {
         part: String,
@@ -122,6 +134,9 @@ impl NodeEvent {
             NodeEvent::Loss { .. } => "loss",
             NodeEvent::SlowDisk { .. } => "slow-disk",
             NodeEvent::FullSpeed => "full-speed",
+            NodeEvent::ClientIsolated { .. } => "client-isolated",
+            NodeEvent::ClientHealed { .. } => "client-healed",
+            NodeEvent::ReplyLost { .. } => "reply-lost",
             NodeEvent::SlowLeader { .. } => "slow-leader",
             NodeEvent::Raft(event) => event.name(),
         }
@@ -180,7 +195,11 @@ impl NodeEvent {
             }
             NodeEvent::SlowDisk { ms } => Some(format!("raftctl cluster fault {node} --slow-disk {ms}ms")),
             NodeEvent::FullSpeed => Some(format!("raftctl cluster heal {node}")),
-            NodeEvent::Stop { .. } | NodeEvent::Kill { .. } => return What::fault(Some(node), self.name(), says),
+            NodeEvent::Stop { .. }
+            | NodeEvent::Kill { .. }
+            | NodeEvent::ClientIsolated { .. }
+            | NodeEvent::ClientHealed { .. }
+            | NodeEvent::ReplyLost { .. } => return What::fault(Some(node), self.name(), says),
             _ => None,
         };
         let (node, what) = (node.to_owned(), self.name().to_owned());
@@ -260,6 +279,9 @@ impl fmt::Display for NodeEvent {
             }
             NodeEvent::SlowDisk { ms } => write!(f, "has a slow disk: {ms} ms for each write"),
             NodeEvent::FullSpeed => f.write_str("runs at full speed again"),
+            NodeEvent::ClientIsolated { client } => write!(f, "is cut off from client {client}"),
+            NodeEvent::ClientHealed { client } => write!(f, "is reachable for client {client} again"),
+            NodeEvent::ReplyLost { client, index } => write!(f, "loses the reply to write {index} of client {client}"),
             NodeEvent::SlowLeader { part, own_ms, others_ms } => {
                 write!(f, "hands over: its {part} took {own_ms} ms, and those of its followers {others_ms} ms")
             }

@@ -14,11 +14,12 @@ use tokio::time::timeout;
 use crate::TransportEvent;
 use crate::budget::Allowance;
 use crate::carrier::{Carrier, Secured};
-use crate::close::{CloseCode, REMOVED};
+use crate::close::{CloseCode, REMOVED, close};
 use crate::courier::Courier;
 use crate::endpoint::{CLIENT_ALPN, RELAY_ALPN};
 use crate::greeting::hello_to;
 use crate::identity::{CertificateError, CertificateFacts, ClientRole, Subject};
+use crate::isolation::{ClientLink, LinkStream, name_link, silence_if_isolated};
 use crate::peer::handshake_refusal;
 use crate::relay;
 use crate::session::{self, DISTRUSTED};
@@ -84,14 +85,32 @@ pub(crate) async fn handshake<T>(
 
 /// As `admit`, before the TLS handshake.
 pub(crate) async fn admit_tls(shared: &Shared, pipe: Pipe, address: SocketAddr) -> Option<Admitted> {
-    let config = shared.configs().tls.clone();
+    let (config, link) = (shared.configs().tls.clone(), shared.isolation.link());
+    let pipe = Box::new(LinkStream::new(pipe, Arc::clone(&link)));
     let stream = handshake(shared, address, tls::accept(config, pipe)).await?;
-    admit(shared, Secured::Tls(stream), address).await
+    admit(shared, Secured::Tls(stream), &link, address).await
 }
 
 /// Checks the certificate and the hello of a client. If it is refused, it gets the reason.
-pub(crate) async fn admit(shared: &Shared, connection: Secured, address: SocketAddr) -> Option<Admitted> {
-    let checked = authenticate(shared, &connection).and_then(|facts| Ok((take_room(shared, &facts)?, facts)));
+pub(crate) async fn admit(
+    shared: &Shared,
+    connection: Secured,
+    link: &ClientLink,
+    address: SocketAddr,
+) -> Option<Admitted> {
+    let checked = authenticate(shared, &connection);
+    if let Ok(facts) = &checked {
+        name_link(shared, link, facts);
+        // Waiting would take a place from the handshakes of other clients. This client does not see the close.
+        if link.is_isolated() {
+            if let Secured::Quic(connection) = &connection {
+                silence_if_isolated(shared, facts, connection);
+                close(connection, CloseCode::Done, "");
+            }
+            return None;
+        }
+    }
+    let checked = checked.and_then(|facts| Ok((take_room(shared, &facts)?, facts)));
     let checked = match (&connection.alpn()[..], checked) {
         (RELAY_ALPN, Ok((room, _))) => return Some(Admitted::Relay { connection, address, room }),
         (RELAY_ALPN | CLIENT_ALPN, checked) => checked,

@@ -41,6 +41,7 @@ pub mod free_port;
 mod greeting;
 pub mod host_names;
 pub mod identity;
+pub mod isolation;
 pub mod join;
 mod limits;
 mod listener;
@@ -76,6 +77,7 @@ pub mod tunnel;
 mod validity;
 
 use core::time::Duration;
+use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -372,6 +374,7 @@ impl Transport {
             budget,
             configs: Mutex::new(configs),
             foreign_nodes: Mutex::default(),
+            isolation: Arc::default(),
             local: setup.local,
             cluster: setup.cluster,
             storage: setup.storage,
@@ -578,6 +581,25 @@ impl Transport {
         };
         let (from, to) = (addresses(&faults.links.from), addresses(&faults.links.to));
         self.shared.timers.packet_faults().set(faults, &from, &to);
+    }
+
+    /// The clients that this node is cut off from, for its other ports.
+    pub fn isolation(&self) -> Arc<isolation::Isolation> {
+        Arc::clone(&self.shared.isolation)
+    }
+
+    /// Cuts off the clients with these names, and heals all others.
+    pub fn isolate_clients(&self, names: BTreeSet<String>) {
+        self.shared.isolation.set(names);
+        let clients = self.shared.clients.lock().expect("no holder of this lock panics");
+        clients.values().for_each(|client| client.silence_if_isolated(&self.shared));
+    }
+
+    /// Ends the connection of a client instead of answering it. On a reliable stream, a reply is lost in no other way.
+    pub fn lose_reply(&self, client: ClientId) {
+        if let Some(slot) = self.shared.clients.lock().expect("no holder of this lock panics").get(&client) {
+            slot.connection.close(CloseCode::Done, "a reply was lost on purpose");
+        }
     }
 
     /// Peers with a connection to this node.

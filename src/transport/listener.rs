@@ -131,7 +131,10 @@ async fn greet(shared: &Arc<Shared>, incoming: Incoming) -> Option<AcceptedConne
             None
         }
         JOIN_ALPN => Some(AcceptedConnection::Joiner(connection)),
-        _ => admission::admit(shared, Secured::Quic(connection), address).await.map(AcceptedConnection::Client),
+        _ => {
+            let link = shared.isolation.link();
+            admission::admit(shared, Secured::Quic(connection), &link, address).await.map(AcceptedConnection::Client)
+        }
     }
 }
 

@@ -1,8 +1,8 @@
 //! Packets that are late or lost on purpose, as on a slow or lossy network.
 //!
 //! This happens at the UDP socket below QUIC, so that QUIC notices, repairs and slows down as it does on a real
-//! network. Faults are keyed by the address of the peer. They never affect clients, so that the user can still reach
-//! the node. While no fault is set, a packet costs one look at an atomic.
+//! network. Faults are keyed by the address of the peer. They affect only the clients that `isolation` names, so that the
+//! user can still reach the node. While no fault is set, a packet costs one look at an atomic.
 
 use core::task::{Context, Waker};
 use core::time::Duration;
@@ -62,6 +62,8 @@ pub(crate) struct PacketFaults {
 #[derive(Debug, Default)]
 struct State {
     faults: BTreeMap<(Direction, SocketAddr), PacketFault>,
+    /// Addresses whose packets are all lost, each with its number of `Silenced`.
+    silenced: BTreeMap<SocketAddr, usize>,
     /// By the time at which they are due, and then in their order.
     held: BTreeMap<(Instant, u64), Packet>,
     held_bytes: usize,
@@ -74,7 +76,25 @@ struct State {
     is_task_running: bool,
 }
 
+/// All packets from and to an address are lost until this is dropped.
+pub(crate) struct Silenced(Arc<PacketFaults>, SocketAddr);
+
+impl Drop for Silenced {
+    fn drop(&mut self) {
+        let mut state = self.0.lock();
+        state.silenced.entry(self.1).and_modify(|count| *count -= 1);
+        state.silenced.retain(|_, count| *count > 0);
+        self.0.switch_off_if_idle(&state);
+    }
+}
+
 impl PacketFaults {
+    pub(crate) fn silence(self: &Arc<Self>, address: SocketAddr) -> Silenced {
+        *self.lock().silenced.entry(plain(address)).or_default() += 1;
+        self.is_on.store(true, Ordering::Relaxed);
+        Silenced(Arc::clone(self), plain(address))
+    }
+
     /// Whether there are faults, or packets that they still hold up.
     pub(crate) fn are_on(&self) -> bool {
         self.is_on.load(Ordering::Relaxed)
@@ -115,7 +135,7 @@ impl PacketFaults {
         let mut state = self.lock();
         let link = (Direction::Out, plain(transmit.destination));
         if !state.faults.contains_key(&link) {
-            return false;
+            return state.silenced.contains_key(&link.1);
         }
         let size = transmit.segment_size.unwrap_or(transmit.contents.len()).max(1);
         for bytes in transmit.contents.chunks(size) {
@@ -130,6 +150,9 @@ impl PacketFaults {
         let mut state = self.lock();
         for (buffer, meta) in buffers.iter().zip(meta) {
             let link = (Direction::In, plain(meta.addr));
+            if state.silenced.contains_key(&link.1) {
+                continue;
+            }
             for bytes in buffer[..meta.len].chunks(meta.stride.max(1)) {
                 let (peer, own, ecn) = (meta.addr, meta.dst_ip, meta.ecn);
                 let packet = Packet { direction: Direction::In, peer, own, ecn, bytes: bytes.into() };
@@ -212,7 +235,7 @@ impl PacketFaults {
 
     /// Lets the socket work without this file once no packet is held any more.
     fn switch_off_if_idle(&self, state: &State) {
-        if !state.is_task_running && state.arrived.is_empty() {
+        if !state.is_task_running && state.arrived.is_empty() && state.silenced.is_empty() {
             self.is_on.store(false, Ordering::Relaxed);
         }
     }

@@ -30,6 +30,7 @@ use crate::close::{CLOSE_REASON_WAIT, CloseCode, REMOVED};
 use crate::courier::Courier;
 use crate::endpoint::client_window;
 use crate::identity::{CertificateFacts, Subject};
+use crate::isolation::silence_if_isolated;
 use crate::offload::run_movable;
 use crate::outbox::{Outbox, WriteEnd};
 use crate::own_waker::with_own_waker;
@@ -190,6 +191,13 @@ impl ClientSlot {
     pub(crate) fn close_if_refused(&self, refusal: impl FnOnce(&CertificateFacts) -> Option<String>) {
         if let Some(because) = refusal(&self.facts) {
             self.connection.close(CloseCode::Refused, &because);
+        }
+    }
+
+    /// A connection over TLS falls silent by itself.
+    pub(crate) fn silence_if_isolated(&self, shared: &Shared) {
+        if let Carrier::Quic(connection) = &self.connection {
+            silence_if_isolated(shared, &self.facts, connection);
         }
     }
 
@@ -384,6 +392,7 @@ pub(crate) async fn serve(shared: &Arc<Shared>, client: Client, courier: Option<
     let id = ClientId(shared.next_client());
     let slot = Arc::new(ClientSlot::new(shared, connection.clone(), courier, facts, messages, speaks));
     shared.clients.lock().expect("no holder of this lock panics").insert(id, slot.clone());
+    slot.silence_if_isolated(shared);
     // A change of trust closes only the clients in that list, so this one may have missed it. Requests that came with
     // its hello must not be delivered either.
     if let Err(refusal) = check_again(shared, &connection, &slot.facts) {

@@ -60,6 +60,7 @@ pub(crate) struct Shared {
     pub(crate) contacts: super::contacts::Contacts,
     pub(crate) clients: Mutex<BTreeMap<ClientId, Arc<ClientSlot>>>,
     pub(crate) foreign_nodes: Mutex<super::foreign_nodes::ForeignNodes>,
+    pub(crate) isolation: Arc<super::isolation::Isolation>,
     pub(crate) local_clients: LocalClients,
     pub(crate) client_rules: Mutex<Arc<ClientRules>>,
     /// One permit per client connection that may be open.

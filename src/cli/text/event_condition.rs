@@ -23,6 +23,9 @@ const OTHER_EVENTS: &[&str] = &[
     "loss",
     "slow-disk",
     "full-speed",
+    "client-isolated",
+    "client-healed",
+    "reply-lost",
     "missed",
     "sent",
 ];

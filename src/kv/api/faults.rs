@@ -1,6 +1,9 @@
 //! Faults that a user injects into a node: slow or lossy links, and a slow disk. `CutLinks` has the links that are cut.
 
 use core::time::Duration;
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
 
 use super::CutLinks;
 
@@ -78,4 +81,13 @@ impl FaultRequest {
     pub fn campaign() -> FaultRequest {
         FaultRequest { campaigns: true, ..FaultRequest::default() }
     }
+}
+
+/// The names by which a node knows clients, and which can therefore have a fault.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClientNames {
+    /// Those that are declared, and those of known certificates.
+    pub certificates: BTreeSet<String>,
+    /// The users of the etcd API, while its authentication is enabled.
+    pub users: BTreeSet<String>,
 }

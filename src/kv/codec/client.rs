@@ -115,6 +115,8 @@ pub enum WireAsk {
     Story(StoryRequest),
     /// Answered with the links that are cut, as `RequestBody::Cut` is.
     InjectFaults(Box<FaultRequest>),
+    /// Lets the node read the faults of clients. Answered with `WireAnswer::Found`, which has `ClientNames` as JSON.
+    ReadClientFaults,
     /// Answered with `Answer::SnapshotPart`.
     ReadFile(FilePart),
     /// Answered with `WireAnswer::Found`, which has a `ClientReport` as JSON.
@@ -522,6 +524,7 @@ mod tests {
             WireAsk::ChangeSettings(Box::new(SettingsChange::new(settings, Some(LogId::new(7, 2))))),
             WireAsk::SetWitness("/mnt/share/raft".to_owned()),
             WireAsk::CheckWitness,
+            WireAsk::ReadClientFaults,
             WireAsk::ProbeWitness { address: "/mnt/share/raft".to_owned(), marker: 7 },
             WireAsk::Story(StoryRequest::new(after, true, Duration::from_millis(1_500))),
             WireAsk::InjectFaults(Box::new(FaultRequest::new(faults(), Duration::from_millis(30_000)))),

@@ -6,6 +6,7 @@ pub mod company;
 mod contacts;
 mod copies;
 mod distant;
+mod isolation;
 mod joiners;
 mod large_answers;
 mod local;

@@ -78,6 +78,7 @@ fn requests(sender: &Identity, receiver: NodeId) -> Vec<(String, WireAsk)> {
         ("probe witness", WireAsk::ProbeWitness { address: String::new(), marker: 0 }),
         ("events", WireAsk::Story(Default::default())),
         ("faults", WireAsk::InjectFaults(Box::default())),
+        ("client faults", WireAsk::ReadClientFaults),
         ("read file", WireAsk::ReadFile(Default::default())),
         ("list clients", WireAsk::ListClients),
         ("share clients", WireAsk::ShareClients("".into())),

@@ -19,6 +19,7 @@ use crate::common::{STEADY_LEADER, TIMEOUT, end_nodes, free_address, wait_for, w
 
 mod addresses;
 mod applying;
+mod client_faults;
 mod commands;
 mod daily;
 mod directories;

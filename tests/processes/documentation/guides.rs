@@ -143,6 +143,69 @@ fn all_programs_survive_a_partition_of_their_node() {
     assert_ne!(home.run(&["get", "go/stock", "--node", "n3", "--timeout", "1s"]).exit, 0, "n3 is still cut off");
 }
 
+/// Changes that break the Python program: it relies on its lock without checking it, and repeats a whole addition.
+const FLAWS: [(&str, &str); 4] = [
+    (r#"{"key": encode(lock_key), "target": "CREATE", "result": "GREATER", "create_revision": 0},"#, ""),
+    ("time.sleep(10)\n    fail(\"lost the lock\")", "time.sleep(10)"),
+    ("retry(lambda client: client.transaction(transaction))", "clients[0].transaction(transaction)"),
+    ("    add(int(line), lock_key)", "    retry(lambda _: add(int(line), lock_key))"),
+];
+
+#[test]
+#[ignore = "thorough"]
+fn all_programs_stay_correct_under_the_faults_of_a_client_and_a_flawed_one_does_not() {
+    let home = Home::new();
+    let mut reader = reader_with_free_ports(&home);
+    reader.follow(SET_UP, &["## 1."]);
+    let ports = reader.replacements.clone();
+    let Some(projects) = Project::save_all(&home, &mut reader, &ports) else { return };
+    let mut programs: Vec<_> = projects.iter().map(|project| project.start(&home, "holder")).collect();
+    assert_eq!(add_under_faults(&home, &mut programs), [[101; 2]; 4]);
+    for program in &mut programs {
+        ["watched: 1", "watched: 101"].iter().for_each(|line| program.expect(line));
+        program.expect_loss();
+    }
+
+    let source = projects[0].folder.join(&projects[0].source);
+    let flawed = FLAWS.iter().fold(fs::read_to_string(&source).unwrap(), |text, (right, wrong)| {
+        assert!(text.contains(right), "{right}");
+        text.replace(right, wrong)
+    });
+    fs::write(source, flawed).unwrap();
+    home.ok(&["submit", "delete", "python/stock"]);
+    assert_eq!(add_under_faults(&home, &mut [projects[0].start(&home, "flawed")]), [[102, 103]]);
+}
+
+/// Each program, in the order of `LANGUAGES`, loses the reply to adding 1, and then adds 100. It is cut off while it adds
+/// 1 again, and loses its lock meanwhile. Returns its stock after each of the two faults.
+fn add_under_faults(home: &Home, programs: &mut [Program]) -> Vec<[u64; 2]> {
+    let stock = |language| home.run(&["get", &format!("{language}/stock")]).stdout.trim().parse::<u64>().ok();
+    let mut stocks = Vec::new();
+    for (language, program) in LANGUAGES.into_iter().zip(&mut *programs) {
+        program.expect("locked");
+        home.ok(&["cluster", "fault", "--client", language, "--lose-reply"]);
+        program.add_lines("1\n100\n");
+        stocks.push(wait_for("100 is added", || stock(language).filter(|stock| *stock > 100)));
+        assert!(program.retries() > 0, "{language} has lost no reply");
+        home.ok(&["cluster", "isolate", "--client", language]);
+    }
+    let retries: Vec<usize> = programs.iter().map(Program::retries).collect();
+    programs.iter_mut().for_each(|program| program.add_ones(1));
+    for ((language, program), before) in LANGUAGES.into_iter().zip(&mut *programs).zip(retries) {
+        wait_until("a request times out", || program.retries() > before);
+        // The lease would expire only after a minute.
+        let key = wait_for_queue(home, &format!("{language}/lock/"), 1).remove(0);
+        home.ok(&["leases", "revoke", key.rsplit('/').next().unwrap()]);
+        drop(program.process.stdin.take());
+    }
+    home.ok(&["cluster", "heal"]);
+    let at_end = |((language, program), first): ((_, &mut Program), _)| {
+        program.has_succeeded();
+        [first, stock(language).unwrap()]
+    };
+    LANGUAGES.into_iter().zip(programs).zip(stocks).map(at_end).collect()
+}
+
 /// Waits until the time left of each lock key's lease has risen.
 fn wait_for_renewals(home: &Home, keys: &[String], errors: impl Fn() -> String) {
     let id = |key: &String| format!("{:0>16}", key.rsplit('/').next().unwrap());
@@ -367,7 +430,14 @@ struct Program {
 
 impl Program {
     fn add_ones(&mut self, count: u64) {
-        let lines: String = (0..count).map(|_| "1\n").collect();
+        self.add_lines(&(0..count).map(|_| "1\n").collect::<String>());
+    }
+
+    fn retries(&self) -> usize {
+        self.errors().matches("retrying: ").count()
+    }
+
+    fn add_lines(&mut self, lines: &str) {
         let typed = self.process.stdin.as_mut().expect("its input is open").write_all(lines.as_bytes());
         assert!(typed.is_ok(), "the program has ended: {}", self.errors());
     }

@@ -170,3 +170,10 @@ fn temporary_clusters_serve_tests_as_their_page_shows() {
     let headings = ["## Run a test", "## Connect", "## A fixture", "## Use a cluster file", "## Run jobs", "## Keep"];
     reader.follow("docs/develop/clusters-for-tests.md", &headings);
 }
+
+#[test]
+#[ignore = "thorough"]
+fn fencing_stops_the_late_write_of_a_holder_that_was_cut_off() {
+    let home = Home::new();
+    home.reader().follow("docs/develop/test-with-faults.md", &["## Example"]);
+}

@@ -1,16 +1,17 @@
-//! `raftctl cluster fault`: makes links slow or lossy, and disks slow, for a while.
+//! `raftctl cluster fault`: makes links slow or lossy, and disks slow, for a while. Or it loses the reply to a client.
 
 use std::time::Duration;
 
 use raftctl_diagnostic::{Exit, Failure};
 use raftctl_kv::api::{FAULT_DELAY_MAX, FAULT_TIME_MAX};
+use raftctl_node::client_faults::ClientFaultKind;
 
 use super::nodes::{NodesArgs, named_nodes};
 use crate::Context;
 use crate::base::arguments::{self, node_name};
 use crate::base::facts;
 use crate::local::clusters::faults::Slowdown;
-use crate::local::clusters::{faults, outcomes};
+use crate::local::clusters::{client_faults, faults, outcomes};
 use crate::targets::selection;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -22,11 +23,16 @@ Examples:
   raftctl cluster fault leader --slow-disk 50ms --for 5s
   raftctl cluster fault n1 --from n2 --late 200ms --jitter 50ms
   raftctl cluster fault n3 --loss 20% --one-way
+  raftctl config set 'clients.app={role: client}'
+  raftctl cluster fault --client app --lose-reply
 
 Messages between the node and the others are delayed or dropped; clients are not affected. A new command for the same
-node replaces its faults. Faults are cleared after --for, by `raftctl cluster heal`, or when the node restarts.")]
-#[command(mut_arg("nodes", |it| it.help("Nodes to make slow or lossy, or `leader`").required(true)))]
-#[group(id = "kind", required = true, multiple = true, args = ["late", "loss", "slow_disk", "campaign"])]
+node replaces its faults. Faults are cleared after --for, by `raftctl cluster heal`, or when the node restarts.
+
+With --lose-reply, the client's next write is applied, and its connection breaks before the reply. Renewals of leases do
+not count.")]
+#[command(mut_arg("nodes", |it| it.help("Nodes to make slow or lossy, or `leader`").required_unless_present("client")))]
+#[group(id = "kind", required = true, multiple = true, args = ["late", "loss", "slow_disk", "campaign", "lose_reply"])]
 #[command(group = clap::ArgGroup::new("of_links").args(["late", "loss"]).multiple(true))]
 pub struct Args {
     #[command(flatten)]
@@ -60,10 +66,24 @@ pub struct Args {
     #[arg(long, requires = "of_links")]
     pub one_way: bool,
 
-    /// Duration of the faults, at most 10m
-    #[arg(long = "for", value_name = "DURATION", default_value = "30s", value_parser = lasts)]
-    pub lasts: Duration,
+    /// Apply the next write of --client, and lose its reply
+    #[arg(long, requires = "client", conflicts_with_all = OF_NODES)]
+    pub lose_reply: bool,
+
+    /// The client for --lose-reply: the name in its certificate, or its etcd user
+    #[arg(long, value_name = "NAME", requires = "lose_reply", conflicts_with_all = OF_NODES)]
+    pub client: Option<String>,
+
+    /// Duration of the faults, at most 10m [default: 30s; with --lose-reply: until the write]
+    #[arg(long = "for", value_name = "DURATION", value_parser = lasts)]
+    pub lasts: Option<Duration>,
 }
+
+/// The arguments for the faults of nodes.
+const OF_NODES: [&str; 7] = ["nodes", "late", "loss", "slow_disk", "campaign", "from", "one_way"];
+
+/// Duration of the faults of nodes without `--for`.
+const USUAL_TIME: Duration = Duration::from_secs(30);
 
 fn delay(text: &str) -> Result<Duration, String> {
     at_most(text, FAULT_DELAY_MAX, "2s; `cluster isolate` cuts a link, and `cluster pause` stops a node")
@@ -79,8 +99,13 @@ fn at_most(text: &str, longest: Duration, limit: &str) -> Result<Duration, Strin
 }
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
-    let Args { nodes, late, jitter, loss, slow_disk, campaign, from, one_way, lasts } = arguments;
+    let Args { nodes, late, jitter, loss, slow_disk, campaign, from, one_way, lose_reply: _, client, lasts } =
+        arguments;
     let (cluster, targets) = nodes.select(context)?;
+    if let Some(client) = client {
+        let outcomes = client_faults::inject(context, &cluster, ClientFaultKind::LoseReply, client, lasts)?;
+        return outcomes::print(context, &cluster.name, outcomes).map(|()| Exit::Done);
+    }
     if campaign {
         let outcomes = faults::campaign(context, &cluster, &targets)?;
         outcomes::print(context, &cluster.name, outcomes)?;
@@ -96,7 +121,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         loss_per_million: loss.unwrap_or_default(),
         disk: slow_disk.unwrap_or_default(),
         one_way,
-        lasts,
+        lasts: lasts.unwrap_or(USUAL_TIME),
     };
     let outcomes = faults::set_slowdown(context, &cluster, &targets, &others, slow)?;
     outcomes::print(context, &cluster.name, outcomes)?;

@@ -5,7 +5,7 @@ use raftctl_diagnostic::{Exit, Failure};
 use super::nodes::NodesArgs;
 use crate::Context;
 use crate::base::facts;
-use crate::local::clusters::{faults, outcomes};
+use crate::local::clusters::{client_faults, faults, outcomes};
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Inject faults"))]
@@ -14,7 +14,7 @@ use crate::local::clusters::{faults, outcomes};
 Examples:
   raftctl cluster heal
   raftctl cluster heal n1")]
-#[command(mut_arg("nodes", |it| it.help("Nodes to heal: their disks, and their links in both directions [default: all nodes]")))]
+#[command(mut_arg("nodes", |it| it.help("Nodes to heal: their disks, and their links in both directions [default: all nodes and clients]")))]
 pub struct Args {
     #[command(flatten)]
     pub nodes: NodesArgs,
@@ -22,6 +22,9 @@ pub struct Args {
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let (cluster, nodes) = arguments.nodes.select(context)?;
+    if arguments.nodes.names.is_empty() {
+        client_faults::heal(context, &cluster)?;
+    }
     outcomes::print(context, &cluster.name, faults::heal(context, &cluster, &nodes)?)?;
     Ok(Exit::Done)
 }

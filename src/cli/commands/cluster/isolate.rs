@@ -1,15 +1,16 @@
-//! `raftctl cluster isolate`: cuts nodes off from the others, as a broken network would.
+//! `raftctl cluster isolate`: cuts nodes off from the others, or a client from all nodes, as a broken network would.
 
 use std::time::Duration;
 
 use raftctl_diagnostic::{Exit, Failure};
+use raftctl_node::client_faults::ClientFaultKind;
 
 use super::nodes::{NodesArgs, named_nodes};
 use crate::Context;
 use crate::base::arguments::{self, node_name};
 use crate::base::facts;
 use crate::local::clusters::faults::Cut;
-use crate::local::clusters::{faults, outcomes};
+use crate::local::clusters::{client_faults, faults, outcomes};
 use crate::targets::selection;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -20,8 +21,13 @@ Examples:
   raftctl cluster isolate leader
   raftctl cluster isolate n1 --from n2
   raftctl cluster isolate n1 --from n2,n3          partition the network in two
-  raftctl cluster isolate n3 --one-way --for 5s")]
-#[command(mut_arg("nodes", |it| it.help("Nodes to isolate, or `leader`").required(true)))]
+  raftctl cluster isolate n3 --one-way --for 5s
+  raftctl config set 'clients.app={role: client}'
+  raftctl cluster isolate --client app --for 2s    no node answers app
+
+An isolated client gets no answer and no reset, on raftctl's port and on the etcd port. It stays isolated when nodes
+restart.")]
+#[command(mut_arg("nodes", |it| it.help("Nodes to isolate, or `leader`").required_unless_present("client")))]
 pub struct Args {
     #[command(flatten)]
     pub nodes: NodesArgs,
@@ -35,14 +41,22 @@ pub struct Args {
     #[arg(long)]
     pub one_way: bool,
 
-    /// Restore the links after this time [default: on `cluster heal`, or when the node stops]
+    /// Cut off this client from all nodes: the name in its certificate, or its etcd user
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["nodes", "from", "one_way"])]
+    pub client: Option<String>,
+
+    /// Restore the links after this time [default: on `cluster heal`, or when an isolated node stops]
     #[arg(long = "for", value_name = "DURATION", value_parser = arguments::timeout)]
     pub lasts: Option<Duration>,
 }
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
-    let Args { nodes, from, one_way, lasts } = arguments;
+    let Args { nodes, from, one_way, client, lasts } = arguments;
     let (cluster, targets) = nodes.select(context)?;
+    if let Some(client) = client {
+        let outcomes = client_faults::inject(context, &cluster, ClientFaultKind::Isolate, client, lasts)?;
+        return outcomes::print(context, &cluster.name, outcomes).map(|()| Exit::Done);
+    }
     let others = match from.is_empty() {
         false => named_nodes(context, &cluster, &from)?,
         true => selection::nodes(&cluster)?,

@@ -23,6 +23,7 @@ use super::{background, over_ssh, up_all, up_here};
 use crate::Context;
 use crate::base::files::create_home;
 use crate::entry::surroundings::{file_of_first_cluster, note_unused_file};
+use crate::local::clusters::client_faults;
 use crate::local::clusters::lock;
 use crate::targets::selection;
 
@@ -78,6 +79,9 @@ pub fn run(context: &Context, mut arguments: Args) -> Result<Exit, Failure> {
         return show_local_plan(context, &request, &machine, &round, refused.as_ref());
     }
     drop(machine);
+    if !selection::is_running(cluster) {
+        client_faults::heal(context, cluster)?;
+    }
     up_here::run(context, request, driver, round, lock)
 }
 

@@ -96,6 +96,9 @@ fn start(context: &Context, home: &Path, arguments: &Args, cluster: &LocalCluste
     }
     // Lost nodes cannot start. `wait_until_ready` reports them later.
     let NodesHere { running, stopped: down, lost } = NodesHere::of(cluster, wanted);
+    if running.is_empty() {
+        crate::local::clusters::client_faults::heal(context, cluster)?;
+    }
     // If the cluster already has a supervisor, that one decides about restarts, unless the user asks for them now.
     if arguments.restart_nodes || restart_nodes && supervisor::find(&cluster.directory).is_none() {
         background::ensure(context, cluster)?;

@@ -107,7 +107,7 @@ fn code(event: &str) -> Option<Code> {
         // After a node has crashed, its peers report `peer-lost`.
         "peer-lost" | "kill" => Code::MemberSilent,
         "isolate" | "cut" => Code::LinksCut,
-        "late" | "loss" | "slow-disk" => Code::InjectedFault,
+        "late" | "loss" | "slow-disk" | "client-isolated" | "reply-lost" => Code::InjectedFault,
         "stopped" => Code::NodeStopped,
         _ => return None,
     })

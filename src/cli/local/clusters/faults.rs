@@ -264,7 +264,7 @@ fn ids<'a>(nodes: impl Iterator<Item = &'a LocalNode>) -> Result<Vec<NodeId>, Fa
     Ok(ids)
 }
 
-fn id_of(node: &LocalNode) -> Result<NodeId, Failure> {
+pub(super) fn id_of(node: &LocalNode) -> Result<NodeId, Failure> {
     let file = NodeFile::read(&node.directory);
     file.map(|file| file.id).map_err(|error| {
         Failure::new(Code::ClusterFiles, format!("cannot read the node file of {}", node.name)).because(&error)

@@ -1,6 +1,7 @@
 //! Connects commands with `src/cluster`, which does the work on local clusters: prints its progress, and turns its
 //! errors into failures with advice.
 
+pub mod client_faults;
 pub mod faults;
 pub mod findings;
 pub mod losses;

@@ -32,6 +32,7 @@ convert! { WireAsk = AskMessage {
         = (AskMessage::Story(StoryRequestMessage { process, number, detailed, wait_ms: wait })),
     [request] (WireAsk::InjectFaults(request)) = (AskMessage::InjectFaults(request)),
     [part] (WireAsk::ReadFile(part)) = (AskMessage::ReadFile(part)),
+    (WireAsk::ReadClientFaults) = (AskMessage::ReadClientFaults(Empty {})),
     (WireAsk::ListClients) = (AskMessage::ListClients(Empty {})),
     (WireAsk::ShareClients(list)) = (AskMessage::ShareClients(list)),
     [body] (WireAsk::Plain(body)) = (body),

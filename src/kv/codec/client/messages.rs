@@ -14,7 +14,7 @@ use crate::state_machine::{Current, TransactionOutcome};
 message! { Empty {} }
 
 message! { RequestMessage {
-    ask: (oneof(AskMessage), tags(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 40, 41, 42, 43)) Option<AskMessage>,
+    ask: (oneof(AskMessage), tags(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 40, 41, 42, 43)) Option<AskMessage>,
 } }
 
 one_of! { AskMessage {
@@ -42,6 +42,7 @@ one_of! { AskMessage {
     ReadFile: message<FilePartMessage> = 18,
     CheckWitness: message<Empty> = 19,
     ProbeWitness: message<ProbeMessage> = 20,
+    ReadClientFaults: message<Empty> = 21,
     ListClients: message<Empty> = 40,
     ShareClients: (bytes = "bytes") Bytes = 41,
     Declare: (bytes = "bytes") Bytes = 42,

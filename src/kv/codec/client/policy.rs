@@ -83,7 +83,7 @@ impl WireAsk {
             WireAsk::Story(_) => ("status", Readers, Everything, Nothing),
             WireAsk::ListClients => ("status", Readers, Cluster, Nothing),
             WireAsk::ShareClients(_) => ("status", Members, Cluster, Nothing),
-            WireAsk::InjectFaults(_) => ("cut", Admins, Cluster, Nothing),
+            WireAsk::InjectFaults(_) | WireAsk::ReadClientFaults => ("cut", Admins, Cluster, Nothing),
             WireAsk::ReadFile(_) => ("snapshot", BackupReaders, Everything, Nothing),
         };
         Policy { kind, senders, scope, effect }
