@@ -114,7 +114,6 @@ impl EventLoop {
         if self.faults.heal(peers) {
             self.apply_faults();
         }
-        self.follow_client_faults();
         let links = self.cuts.heal(peers);
         self.note_cuts();
         links

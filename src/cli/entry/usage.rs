@@ -326,6 +326,9 @@ pub fn plain(error: &clap::Error) -> Failure {
                 tries.push(tip.to_owned());
             } else if let Some(usage) = line.strip_prefix("Usage: ") {
                 tries.push(usage.to_owned());
+            } else if line.starts_with("raftctl ") {
+                // A further form of the command.
+                tries.push(line.to_owned());
             } else if line.starts_with('[') {
                 what = format!("{what} {line}");
             }

@@ -55,6 +55,9 @@ fn an_isolated_client_loses_its_lock_and_stays_isolated_when_nodes_restart() {
     let is_served = || home.run(&["put", "colour", "green", "--identity", &app, "--timeout", "1s"]).exit == 0;
     home.ok(&["cluster", "restart"]);
     home.ok(&["cluster", "heal", "n1"]);
+    let reader = home.0.path().join(".reader").display().to_string();
+    home.ok(&["cert", "issue", "--role", "reader", "--name", "reader", "--out", &reader]);
+    assert_eq!(home.run(&["cluster", "heal", "--identity", &reader]).exit, 1);
     assert!(!is_served());
     home.ok(&["cluster", "heal"]);
     assert_ne!(home.run(&["get", "colour"]).stdout, "green\n", "a new connection delivers nothing");

@@ -17,6 +17,9 @@ use crate::targets::selection;
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Inject faults"))]
 #[command(add = facts::handles_nodes())]
+#[command(override_usage = "\
+raftctl cluster fault [OPTIONS] <--late <DURATION>|--loss <PERCENT>|--slow-disk <DURATION>|--campaign> <NODE>...
+       raftctl cluster fault --client <NAME> --lose-reply [--for <DURATION>]")]
 #[command(after_help = "\
 Examples:
   raftctl cluster fault n2 --late 80ms --loss 2%
@@ -31,7 +34,7 @@ node replaces its faults. Faults are cleared after --for, by `raftctl cluster he
 
 With --lose-reply, the client's next write is applied, and its connection breaks before the reply. Renewals of leases do
 not count.")]
-#[command(mut_arg("nodes", |it| it.help("Nodes to make slow or lossy, or `leader`").required_unless_present("client")))]
+#[command(mut_arg("nodes", |it| it.help("Nodes to make slow or lossy, or `leader`").required_unless_present_any(["client", "lose_reply"])))]
 #[group(id = "kind", required = true, multiple = true, args = ["late", "loss", "slow_disk", "campaign", "lose_reply"])]
 #[command(group = clap::ArgGroup::new("of_links").args(["late", "loss"]).multiple(true))]
 pub struct Args {
@@ -103,8 +106,8 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         arguments;
     let (cluster, targets) = nodes.select(context)?;
     if let Some(client) = client {
-        let outcomes = client_faults::inject(context, &cluster, ClientFaultKind::LoseReply, client, lasts)?;
-        return outcomes::print(context, &cluster.name, outcomes).map(|()| Exit::Done);
+        return client_faults::inject(context, &cluster, ClientFaultKind::LoseReply, client, lasts)
+            .map(|()| Exit::Done);
     }
     if campaign {
         let outcomes = faults::campaign(context, &cluster, &targets)?;

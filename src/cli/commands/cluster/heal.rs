@@ -22,9 +22,11 @@ pub struct Args {
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let (cluster, nodes) = arguments.nodes.select(context)?;
+    // The nodes come first, because they check that this identity may heal.
+    let outcomes = faults::heal(context, &cluster, &nodes)?;
     if arguments.nodes.names.is_empty() {
         client_faults::heal(context, &cluster)?;
     }
-    outcomes::print(context, &cluster.name, faults::heal(context, &cluster, &nodes)?)?;
+    outcomes::print(context, &cluster.name, outcomes)?;
     Ok(Exit::Done)
 }

@@ -16,6 +16,9 @@ use crate::targets::selection;
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Inject faults"))]
 #[command(add = facts::handles_nodes())]
+#[command(
+    override_usage = "raftctl cluster isolate [OPTIONS] <NODE>...\n       raftctl cluster isolate --client <NAME> [--for <DURATION>]"
+)]
 #[command(after_help = "\
 Examples:
   raftctl cluster isolate leader
@@ -54,8 +57,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let Args { nodes, from, one_way, client, lasts } = arguments;
     let (cluster, targets) = nodes.select(context)?;
     if let Some(client) = client {
-        let outcomes = client_faults::inject(context, &cluster, ClientFaultKind::Isolate, client, lasts)?;
-        return outcomes::print(context, &cluster.name, outcomes).map(|()| Exit::Done);
+        return client_faults::inject(context, &cluster, ClientFaultKind::Isolate, client, lasts).map(|()| Exit::Done);
     }
     let others = match from.is_empty() {
         false => named_nodes(context, &cluster, &from)?,

@@ -5,23 +5,27 @@ use std::time::Duration;
 
 use raftctl_cluster::local::{self, LocalCluster, LocalNode};
 use raftctl_cluster::process;
-use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl, same_command};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::ClientNames;
 use raftctl_kv::api::clients::LOCAL_ADMIN;
 use raftctl_node::client_faults::{ClientFault, ClientFaultFiles, ClientFaultKind};
 use raftctl_node::wall_ms;
 
-use super::faults::id_of;
-use super::{NodeOutcome, context_of, etcd_endpoints};
+use super::faults::{id_of, is_paused};
+use super::{NodeOutcome, context_of, etcd_endpoints, outcomes};
 use crate::Context;
 use crate::connection::remote;
+use crate::terminal::plan::Finding;
 use crate::text::hints::did_you_mean;
 
 /// Number of known names that an error lists.
 const LISTED_NAMES_MAX: usize = 10;
 
-/// Gives a client a fault at all nodes, also at those that start later.
+const NAMES_OF_ETCD_CLIENTS: &str =
+    "an etcd client needs a port with TLS, or a user and `etcdctl auth enable`: see docs/develop/test-with-faults.md";
+
+/// Gives a client a fault at all nodes, also at those that start later, and prints the outcome.
 ///
 /// # Errors
 /// No client has this name, or a running node does not take the fault.
@@ -31,10 +35,9 @@ pub fn inject(
     kind: ClientFaultKind,
     client: String,
     lasts: Option<Duration>,
-) -> Result<Vec<NodeOutcome>, Failure> {
-    let mut nodes = local::nodes(cluster)?;
-    nodes.retain(|node| process::running(&node.directory).is_some());
-    if let Some(paused) = nodes.iter().find(|node| super::faults::is_paused(node)) {
+) -> Result<(), Failure> {
+    let nodes = running_nodes(cluster)?;
+    if let Some(paused) = nodes.iter().find(|node| is_paused(node)) {
         return Err(Failure::new(
             Code::NoEffect,
             format!("{} is paused, and would not learn of the fault", paused.name),
@@ -45,9 +48,13 @@ pub fn inject(
     let names = read_at(context, cluster, &nodes)?;
     check_name(&client, &names)?;
     let is_plain = etcd_endpoints(cluster, &[])?.iter().any(|endpoint| !endpoint.starts_with("https://"));
-    if is_plain && !names.users.contains(&client) {
-        context.printer.note("etcd clients are not affected: without TLS or a user, they have no name");
-    }
+    let unnamed = (is_plain && !names.users.contains(&client)).then(|| {
+        Finding::advice(
+            "unnamed-etcd-clients",
+            "etcd clients are not affected: without TLS or a user, they have no name".into(),
+        )
+    });
+    unnamed.iter().for_each(|finding| finding.print(context));
     let until_ms = lasts.map(|span| wall_ms().saturating_add(span.as_millis().try_into().unwrap_or(u64::MAX)));
     let (files, fault) = (ClientFaultFiles::of_cluster(&cluster.directory), ClientFault { kind, client, until_ms });
     files.add(&fault).map_err(|error| unusable(&files, &error))?;
@@ -63,18 +70,29 @@ pub fn inject(
         (ClientFaultKind::LoseReply, None) => (", unless you run: ", raftctl("cluster heal")).into(),
     };
     context.printer.next_step((format!("client {}: {what}", fault.client), end));
-    Ok(nodes.iter().map(|node| NodeOutcome::new(&node.name, outcome)).collect())
+    let nodes = nodes.iter().map(|node| NodeOutcome::new(&node.name, outcome)).collect();
+    outcomes::print_with_warnings(context, vec![(cluster.name.clone(), nodes)], unnamed.into_iter().collect())
 }
 
-/// Ends the faults of all clients. A running node notices that by itself, and at once if it is healed, too.
+fn running_nodes(cluster: &LocalCluster) -> Result<Vec<LocalNode>, Failure> {
+    Ok(local::nodes(cluster)?.into_iter().filter(|node| process::running(&node.directory).is_some()).collect())
+}
+
+/// Ends the faults of all clients. A paused node notices that when it resumes.
 ///
 /// # Errors
-/// Their files cannot be deleted.
+/// Their files cannot be deleted, or a running node does not answer.
 pub fn heal(context: &Context, cluster: &LocalCluster) -> Result<(), Failure> {
     let files = ClientFaultFiles::of_cluster(&cluster.directory);
     // A file that cannot be read is no reason to keep it.
     let ended = files.read(wall_ms()).unwrap_or_default();
     files.clear().map_err(|error| unusable(&files, &error))?;
+    if !ended.is_empty() {
+        let nodes: Vec<LocalNode> = running_nodes(cluster)?.into_iter().filter(|node| !is_paused(node)).collect();
+        if !nodes.is_empty() {
+            read_at(context, cluster, &nodes)?;
+        }
+    }
     for ClientFault { kind, client, .. } in ended {
         let what = if kind == ClientFaultKind::Isolate { "reconnected" } else { "will lose no reply" };
         context.printer.note(format_args!("client {client}: {what}"));
@@ -111,7 +129,10 @@ fn check_name(client: &str, names: &ClientNames) -> Result<(), Failure> {
         (LOCAL_ADMIN, _) => {
             format!("{LOCAL_ADMIN} cannot have a fault, because raftctl's own commands use that identity")
         }
-        (_, Some(near)) => format!("no client is called {client}; did you mean {near}?"),
+        (_, Some(near)) => {
+            let failure = Failure::new(Code::Usage, format!("no client is called {client}; did you mean {near}?"));
+            return Err(failure.fix(same_command().with("--client", near)).or_try(NAMES_OF_ETCD_CLIENTS));
+        }
         (_, None) if (1..=LISTED_NAMES_MAX).contains(&known.len()) => {
             format!("no client is called {client}; the cluster knows {}", known.join(", "))
         }
@@ -124,5 +145,5 @@ fn check_name(client: &str, names: &ClientNames) -> Result<(), Failure> {
             "give your program a certificate with a name: ",
             raftctl("cert issue").with("--role client --name").with(name),
         ))
-        .or_try("an etcd client needs a port with TLS for that, or else a user: see docs/develop/test-with-faults.md"))
+        .or_try(NAMES_OF_ETCD_CLIENTS))
 }
