@@ -22,12 +22,12 @@ raftctl cluster fault [OPTIONS] <--late <DURATION>|--loss <PERCENT>|--slow-disk 
        raftctl cluster fault --client <NAME> --lose-reply [--for <DURATION>]")]
 #[command(after_help = "\
 Examples:
+  raftctl config set 'clients.app={role: client}'
+  raftctl cluster fault --client app --lose-reply
   raftctl cluster fault n2 --late 80ms --loss 2%
   raftctl cluster fault leader --slow-disk 50ms --for 5s
   raftctl cluster fault n1 --from n2 --late 200ms --jitter 50ms
   raftctl cluster fault n3 --loss 20% --one-way
-  raftctl config set 'clients.app={role: client}'
-  raftctl cluster fault --client app --lose-reply
 
 Messages between the node and the others are delayed or dropped; clients are not affected. A new command for the same
 node replaces its faults. Faults are cleared after --for, by `raftctl cluster heal`, or when the node restarts.

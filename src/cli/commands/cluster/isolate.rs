@@ -21,12 +21,12 @@ use crate::targets::selection;
 )]
 #[command(after_help = "\
 Examples:
+  raftctl config set 'clients.app={role: client}'
+  raftctl cluster isolate --client app --for 2s    no node answers app
   raftctl cluster isolate leader
   raftctl cluster isolate n1 --from n2
   raftctl cluster isolate n1 --from n2,n3          partition the network in two
   raftctl cluster isolate n3 --one-way --for 5s
-  raftctl config set 'clients.app={role: client}'
-  raftctl cluster isolate --client app --for 2s    no node answers app
 
 An isolated client gets no answer and no reset, on raftctl's port and on the etcd port. It stays isolated when nodes
 restart.")]
