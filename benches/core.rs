@@ -8,7 +8,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use raftctl::raft::{
+use raftctl_raft::{
     Config, Core, Effects, EntriesMeta, HardState, Index, Member, NodeId, Options, Recovered, Rules, Setup, StorageId,
     Term, Time,
 };

@@ -16,16 +16,16 @@
 use std::time::Instant;
 
 use bytes::{Bytes, BytesMut};
-use raftctl::api::{Answer, ClientId, Request, RequestBody};
-use raftctl::codec::entry::{encode_command, encode_config};
-use raftctl::codec::record::LINK_ORIGIN;
-use raftctl::codec::{DirectoryMeta, Kind, PeerMessage, RecordHeader, Recovered, Settings, append_record};
-use raftctl::raft::{
+use raftctl_kv::api::{Answer, ClientId, Request, RequestBody};
+use raftctl_kv::codec::entry::{encode_command, encode_config};
+use raftctl_kv::codec::record::LINK_ORIGIN;
+use raftctl_kv::codec::{DirectoryMeta, Kind, PeerMessage, RecordHeader, Recovered, Settings, append_record};
+use raftctl_kv::state_machine::{Command, HistoryLimits, Operation, Outcome};
+use raftctl_raft::{
     ClusterId, Config, EntriesMeta, HardState, Index, LogId, Member, Message, NodeId, Role, Rules, StorageId, Term,
     Time,
 };
-use raftctl::replica::{Input, Limits, Outputs, Replica, Setup};
-use raftctl::state_machine::{Command, HistoryLimits, Operation, Outcome};
+use raftctl_replica::{Input, Limits, Outputs, Replica, Setup};
 
 const VALUE_BYTES: usize = 256;
 /// Size of a read buffer, as in the transport.

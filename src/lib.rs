@@ -1,16 +1,15 @@
 //! raftctl: run, operate, break and explain Raft clusters from a terminal.
 //!
-//! These modules are for other programs, and later versions keep their public items:
+//! Later versions keep what the manual and its examples use:
 //!
 //! | module | use it to |
 //! | --- | --- |
 //! | [`client`] | read, write, watch and lock keys in a running cluster |
 //! | [`state_machine`] | describe writes and transactions, and read their outcomes |
-//! | [`api`] | describe reads and watches, and read answers and the status of nodes |
+//! | [`api`] | describe reads and watches, and read their answers |
 //! | [`inspect`] | read the logs and snapshots on a node's disk |
 //! | [`program`] | replicate a state machine of your own |
-//!
-//! The other modules are the parts of raftctl itself. `docs/architecture.md` describes them.
+//! | [`sim`] | explore all states of a small cluster |
 
 #![forbid(unsafe_code)]
 
@@ -38,7 +37,7 @@
 /// }
 /// ```
 #[doc(inline)]
-pub use raftctl_kv::api;
+pub use raftctl_client::api;
 
 /// Writes, transactions and their outcomes.
 ///
@@ -56,7 +55,7 @@ pub use raftctl_kv::api;
 /// });
 /// ```
 #[doc(inline)]
-pub use raftctl_kv::state_machine;
+pub use raftctl_client::state_machine;
 
 /// Reads the files of nodes, without a running cluster.
 ///
@@ -69,10 +68,15 @@ pub use raftctl_kv::state_machine;
 ///         Err(damage) => eprintln!("{damage}"),
 ///     }
 /// }
-/// # Ok::<(), raftctl::storage::reader::WalkError>(())
+/// # Ok::<(), raftctl::inspect::log::WalkError>(())
 /// ```
-#[doc(inline)]
-pub use raftctl_inspect as inspect;
+pub mod inspect {
+    /// The entries of a log.
+    pub mod log {
+        pub use raftctl_inspect::log::{Entries, Source, StoredEntry};
+        pub use raftctl_storage::reader::WalkError;
+    }
+}
 
 /// Reads, writes, watches and locks keys in a running cluster.
 ///
@@ -108,8 +112,12 @@ pub use raftctl_inspect as inspect;
 /// lock.release().await
 /// # }
 /// ```
-#[doc(inline)]
-pub use raftctl_client as client;
+pub mod client {
+    pub use raftctl_client::{
+        Answered, Client, ClientError, ClientOptions, ConnectError, Endpoint, IdentifyError, Identity, Index, Lock,
+        LockError, LockOptions, Read, Watcher, Written, api, identify, state_machine,
+    };
+}
 
 /// A program of your own in Rust, of which raftctl keeps a copy on each node.
 ///
@@ -124,43 +132,20 @@ pub mod program {
     pub use raftctl_node::rust_program::{Call, Error, Program};
 }
 
-/// Creates local clusters from cluster files, runs their processes, and changes them step by step.
-pub mod cluster {
-    #[doc(inline)]
-    pub use raftctl_cluster::{
-        applied, carry_out, check, differences, faults, follow, keep_running, leftover, local, lock, logged, lost,
-        make, newcomers, operator, order, place, ports, present, process, progress, ready, record, renew, restarts,
-        rolling, settle, slow_disks, spec, start, steps, stop, supervisor, temporary, watched, work_error,
-    };
+/// The types of Raft that the client uses.
+pub mod raft {
+    pub use raftctl_raft::Index;
 }
 
-/// The API of etcd v3, on a port and a thread of its own.
-pub mod etcd {
-    #[doc(inline)]
-    pub use raftctl_etcd::*;
-    #[doc(inline)]
-    pub use raftctl_etcd_protocol as meaning;
+/// Simulations.
+pub mod sim {
+    /// Visits every state of a small cluster, as `examples/explore.rs` does.
+    pub mod explore {
+        pub use raftctl_simulator::sim::explore::{Bounds, Mishap, Report, Verdict, explore};
+    }
 }
 
-#[doc(inline)]
-pub use raftctl_cli as cli;
-#[doc(inline)]
-pub use raftctl_kv::{codec, watchers};
-#[doc(inline)]
-pub use raftctl_node as node;
-#[doc(inline)]
-pub use raftctl_observe as observe;
-#[doc(inline)]
-pub use raftctl_raft as raft;
-#[doc(inline)]
-pub use raftctl_replica as replica;
-#[doc(inline)]
-pub use raftctl_simulator::{judge, learn, sim};
-#[doc(inline)]
-pub use raftctl_storage as storage;
-#[doc(inline)]
-pub use raftctl_story as story;
-#[doc(inline)]
-pub use raftctl_transport as transport;
-#[doc(inline)]
-pub use raftctl_view as view;
+/// What a client needs for a connection.
+pub mod transport {
+    pub use raftctl_transport::Identity;
+}

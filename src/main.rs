@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    raftctl::cli::main()
+    raftctl_cli::main()
 }

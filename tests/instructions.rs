@@ -7,8 +7,8 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use raftctl::replica::Limits;
-use raftctl::state_machine::{HistoryLimits, SessionLimits, StateMachine};
+use raftctl_kv::state_machine::{HistoryLimits, SessionLimits, StateMachine};
+use raftctl_replica::Limits;
 
 #[allow(dead_code, reason = "`main` is the bench's own")]
 #[path = "../benches/core.rs"]

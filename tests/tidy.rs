@@ -113,6 +113,7 @@ const CRATES_OF_A_NODE: &[&str] = &[
     "etcd",
     "etcd_protocol",
     "kv",
+    "net",
     "node",
     "objects",
     "observe",
@@ -126,6 +127,7 @@ const CRATES_OF_A_NODE: &[&str] = &[
 /// Files that start the threads which live as long as a node or its program.
 const LASTING_THREADS: &[&str] = &[
     "src/etcd/lib.rs",
+    "src/node/archiver/mod.rs",
     "src/node/journal_thread.rs",
     "src/transport/connection_threads.rs",
     "src/node/program/feeder.rs",
@@ -191,7 +193,7 @@ fn the_client_needs_only_the_crates_that_talk_to_a_node() {
     }
     assert_eq!(
         Vec::from_iter(needed),
-        ["diagnostic", "kv", "memory", "raft", "router", "story", "system", "transport"]
+        ["diagnostic", "kv", "memory", "net", "raft", "router", "story", "system", "transport"]
     );
 }
 

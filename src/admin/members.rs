@@ -22,7 +22,6 @@ pub const LIST_REQUEST: &str = "the request for the member list";
 const APPLY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Which members may still use the rights and settings from before a committed change.
-#[non_exhaustive]
 pub struct Confirmations {
     pub unconfirmed: Vec<String>,
     /// Why no member could be asked.

@@ -135,7 +135,7 @@ impl Access {
     }
 
     /// A store that the node with this `identity` has left. Without the former secrets, it tries the present ones.
-    pub(crate) fn of_former_store(address: &str, config: &BackupConfig, identity: &Path) -> Result<Access> {
+    pub fn of_former_store(address: &str, config: &BackupConfig, identity: &Path) -> Result<Access> {
         let has_credentials = |access: &Access| match &access.address {
             Address::Cloud(place) => place.credentials.as_deref().is_none_or(Path::exists),
             Address::Directory(_) => true,

@@ -2,18 +2,16 @@
 //!
 //! `rules` decides what to upload, merge, verify, delete and restore, and is pure. `store` reaches a directory or a
 //! bucket, `seal` encrypts objects, and `folder` joins the two for one cluster. `access` finds the key and the
-//! credentials. `service` runs the rules in a node, and `download` turns an archive into the files of a log.
+//! credentials. `download` turns an archive into the files of a log. The rules run in the `archiver` of a node.
 //! `notes` has the objects that describe a cluster to its successor, and `overview` sums up a folder.
 
 #![forbid(unsafe_code)]
 
 pub mod access;
-mod background;
 pub mod download;
 pub mod folder;
 pub mod notes;
 pub mod overview;
 pub mod rules;
 pub mod seal;
-pub mod service;
 pub mod store;

@@ -45,14 +45,14 @@ impl Folder {
     }
 
     /// As `handover`, but none also if the object does not open.
-    pub(crate) fn handover_if_readable(&self) -> Result<Option<Handover>> {
+    pub fn handover_if_readable(&self) -> Result<Option<Handover>> {
         let object = self.store.get(&self.path_of(ACCESS), 0)?;
         let json = object.and_then(|object| seal::unseal(self.key.as_ref(), self.name.id, ACCESS, object).ok());
         Ok(json.and_then(|json| serde_json::from_slice(&json).ok()))
     }
 
     /// Without encryption, anybody who can write to the store may have named an address, in order to collect credentials.
-    pub(crate) fn trusted_former_stores(&self) -> Result<Vec<FormerStore>> {
+    pub fn trusted_former_stores(&self) -> Result<Vec<FormerStore>> {
         let mut stores = self.handover_if_readable()?.map(|handover| handover.former_stores).unwrap_or_default();
         stores.retain(|store| self.key.is_some() || !is_in_cloud(&store.address));
         Ok(stores)
@@ -60,7 +60,7 @@ impl Folder {
 
     /// Also takes back the notes of its deletion and of its own move, because the cluster runs here. The note of a
     /// successor stays, because that has writes of its own.
-    pub(crate) fn put_handover(&self, mut handover: Handover) -> Result<()> {
+    pub fn put_handover(&self, mut handover: Handover) -> Result<()> {
         let has_left = |noted: &String| {
             let mut own = handover.former_stores.iter().filter(|store| store.cluster_id == self.name.id);
             own.any(|store| is_same_store(&store.address, noted))
@@ -87,7 +87,7 @@ impl Folder {
     }
 
     /// Notes that the backup goes on in the store at `address`. That needs no key, because the old one may be gone.
-    pub(crate) fn note_move(&self, address: &str) -> Result<()> {
+    pub fn note_move(&self, address: &str) -> Result<()> {
         // A share that is not mounted looks empty.
         let head = self.path_of(&Name::Head.to_string());
         let absent = || ArchiveError::unavailable(format!("{head} is missing"), "check that store");
@@ -191,7 +191,7 @@ fn add_end(facts: &mut FolderFacts, end: &End, head: &Head) {
 }
 
 impl Access {
-    pub(crate) fn folder_names(&self) -> Result<Vec<FolderName>> {
+    pub fn folder_names(&self) -> Result<Vec<FolderName>> {
         let mut names = self.store()?.names("")?;
         names.sort();
         names.dedup();
@@ -218,7 +218,7 @@ impl Access {
     }
 
     /// Deletes the archives of this cluster's predecessors that have no state after `expiry_ms`, and returns their names.
-    pub(crate) fn expire_predecessors(&self, id: ClusterId, expiry_ms: u64) -> Result<Vec<FolderName>> {
+    pub fn expire_predecessors(&self, id: ClusterId, expiry_ms: u64) -> Result<Vec<FolderName>> {
         let mut folders = self.folders()?;
         let mut removed = Vec::new();
         for _ in 0..folders.len() {

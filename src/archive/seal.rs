@@ -41,7 +41,7 @@ impl Keys {
     }
 
     /// The one with this short name.
-    pub(crate) fn only(&self, id: &str) -> Option<Keys> {
+    pub fn only(&self, id: &str) -> Option<Keys> {
         self.0.iter().find(|key| id_text(&key.id()) == id).map(|key| Keys(vec![key.clone()]))
     }
 }

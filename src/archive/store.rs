@@ -48,14 +48,14 @@ impl From<StoreError> for ArchiveError {
     }
 }
 
-pub(crate) fn unusable(path: &Path) -> impl Fn(io::Error) -> ArchiveError {
+pub fn unusable(path: &Path) -> impl Fn(io::Error) -> ArchiveError {
     move |error| {
         let fix = "check that it exists, that this user may use it, and that its disk is mounted and not full";
         ArchiveError::unavailable(format!("{}: {error}", path.display()), fix)
     }
 }
 
-pub(crate) fn runtime() -> io::Result<Runtime> {
+pub fn runtime() -> io::Result<Runtime> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()
 }
 
@@ -76,7 +76,7 @@ pub fn is_same_store(one: &str, other: &str) -> bool {
     parts(one) == parts(other)
 }
 
-pub(crate) fn is_same_folder(one: &FormerStore, other: &FormerStore) -> bool {
+pub fn is_same_folder(one: &FormerStore, other: &FormerStore) -> bool {
     one.cluster_id == other.cluster_id && is_same_store(&one.address, &other.address)
 }
 
@@ -237,7 +237,7 @@ impl Store {
     }
 
     /// Removes the temporary files of killed leaders. If that fails, they only waste space.
-    pub(crate) fn sweep(&self, folder: &str) {
+    pub fn sweep(&self, folder: &str) {
         let Store::Directory(root) = self else { return };
         for file in fs::read_dir(root.join(folder)).into_iter().flatten().flatten() {
             let age = || file.metadata().ok()?.modified().ok()?.elapsed().ok();

@@ -90,7 +90,6 @@ async fn find_members(
 }
 
 /// The members, each with the address at which it has answered, if it has. The one that it advertises may not work here.
-#[doc(hidden)]
 pub fn with_addresses_of(answering: Vec<Endpoint>, members: Option<Vec<Endpoint>>) -> Vec<Endpoint> {
     let Some(mut members) = members else { return answering };
     for member in &mut members {

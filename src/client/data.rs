@@ -72,7 +72,6 @@ enum Kind {
 
 /// The reply to a `DataRequest`.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct DataReply {
     /// For a write, its revision: the index of its entry. For a read, the index as of which it is true.
     pub at: Index,
@@ -87,7 +86,6 @@ pub struct DataReply {
 
 /// What a request did or found.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub enum Done {
     /// A put, an append or a compare-and-set.
     Written,
@@ -138,7 +136,6 @@ pub enum Done {
 
 /// Why a request had no effect, or found nothing that it could return.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub enum NotDone {
     /// The condition of a compare-and-set did not hold; `current` is what the key has.
     ConditionFailed {

@@ -28,10 +28,6 @@ pub struct JoiningNode {
     pub stays_learner: bool,
 }
 
-/// The name of [`JoiningNode`] in version 0.1.
-#[deprecated = "it is called JoiningNode"]
-pub type Newcomer = JoiningNode;
-
 /// The data that the cluster has sent to a node that it admitted, and the certificate of the node.
 pub struct Member {
     pub cluster: ClusterId,
@@ -57,7 +53,6 @@ pub enum RefusedToJoin {
 
 /// Why a cluster has refused a node, as far as callers act on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum JoinRefusal {
     /// A member has the node's name. The reason has the command that replaces this member.
     NameTaken,

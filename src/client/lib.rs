@@ -67,12 +67,25 @@ pub use listing::{LISTING_KEEP_INTERVAL, Listing, ListingError, Page};
 pub use lock::{LOCK_TTL_MIN, Lock, LockError, LockOptions, random_lease_id};
 pub use queries::{Found, LockHolder, query_call};
 pub use raftctl_kv::codec::client::Question;
-pub use raftctl_kv::{api, state_machine};
 pub use raftctl_raft::Index;
 pub use raftctl_router::{Aim, Cause, ClientError, Completion, Endpoint, Footprint, REQUESTS_OPEN_MAX, Reply};
 pub use raftctl_transport::{Identity, SOCKET_BUFFER_BYTES};
 pub use settings::SettingsInForce;
 pub use watcher::{WATCH_WAIT, Watcher};
+
+/// Options of reads and watches, and their answers.
+pub mod api {
+    pub use raftctl_kv::api::{Consistency, Item, KeyChange, Keys, State};
+}
+
+/// Writes, transactions and their outcomes.
+pub mod state_machine {
+    pub use raftctl_kv::state_machine::{
+        Branch, Command, Compare, CompareTo, Condition, Current, Expect, KeyRange, LeaseId, Operation, Outcome, Put,
+        RangeQuery, Rejection, Relation, Step, StepOutcome, StepResponse, StoreError, StoreRequest, StoreResponse,
+        Test, Transaction, TransactionOutcome, TransactionRejection, Txn, TxnResponse, TxnStep, Update,
+    };
+}
 
 /// Finds out which node of the identity's cluster answers at `address`. If the look-up of a host name takes longer than
 /// `timeout`, this function waits as long again: when the first name server is down, the system takes five seconds.
@@ -460,7 +473,7 @@ fn status_in(reply: Reply) -> Result<NodeStatus, ClientError> {
 mod tests {
     use std::net::UdpSocket;
 
-    use raftctl_transport::host_names::look_up;
+    use raftctl_net::host_names::look_up;
     use raftctl_transport::identity::{Authority, ClientRole};
 
     use super::*;

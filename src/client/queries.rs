@@ -15,7 +15,6 @@ use crate::{Aim, Call, Client, ClientError, Reply};
 
 /// The result of a query, and the index as of which it is true.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct Found {
     /// Index as of which this is true, unless the query names a revision.
     pub at: Index,
@@ -41,7 +40,6 @@ impl Found {
 
 /// The client that holds a lock, or leads in an election.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LockHolder {
     pub key: Vec<u8>,
     /// The value that it has proposed.

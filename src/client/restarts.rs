@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 const RECENT_SECONDS: i64 = 600;
 
 /// The restarts of one node after it has died.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeRestarts {
     pub node: String,

@@ -16,7 +16,6 @@ use crate::{Aim, Cause, Client, ClientError, Reply, status_in};
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 
 /// The settings in force at the leader.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SettingsInForce {
     pub settings: Settings,

@@ -42,7 +42,6 @@ const REQUEST_AGAIN_AFTER: Duration = Duration::from_millis(100);
 const RESPONSES_MAX: usize = 64;
 
 /// Level of detail at which nodes are followed.
-#[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Closeness {
     /// The events that nodes also log.
@@ -55,18 +54,12 @@ pub enum Closeness {
 }
 
 /// A report about one node, or from it.
-#[non_exhaustive]
 #[derive(Clone, Debug)]
 pub struct NodeUpdate {
     pub node: String,
     pub news: News,
 }
 
-/// The name of [`NodeUpdate`] in version 0.1.
-#[deprecated = "it is called NodeUpdate"]
-pub type Told = NodeUpdate;
-
-#[non_exhaustive]
 #[derive(Clone, Debug)]
 pub enum News {
     /// Records in order. Their times are by this machine's clock: see `since_boot_us`.

@@ -111,10 +111,6 @@ pub struct Expiration {
     pub at: String,
 }
 
-/// The name of [`Expiration`] in version 0.1.
-#[deprecated = "it is called Expiration"]
-pub type NextStop = Expiration;
-
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct MemberView {
     pub name: String,
@@ -161,7 +157,6 @@ pub struct DigestView {
 type Answers = [(Endpoint, Result<NodeStatus, ClientError>)];
 
 /// Facts in addition to the members' answers.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default)]
 pub struct Evidence {
     /// Facts that nodes sent with their statuses: `Client::facts`.
@@ -184,7 +179,6 @@ pub struct Evidence {
 }
 
 /// The JSON document `raftctl.status/v1` without its field `schema`: the view, the judgement behind it, and more.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq)]
 pub struct ClusterReport {
     pub view: ClusterView,
@@ -215,7 +209,6 @@ pub struct ClusterReport {
 }
 
 /// An earlier state that users can still get.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct BackTo {
     /// Every later state can be had, too.

@@ -11,7 +11,6 @@ use super::stop::directories;
 
 /// Why a node did not get a signal.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum SignalError {
     /// This node is down, so no signal was sent to any node.
     #[error("{node} is down")]

@@ -10,7 +10,7 @@ use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::{disk, layout};
 use rustix::fs::{Access, access};
 
-use crate::atomic_file::refuse_special;
+use crate::atomic_file::{TemporaryDirectory, refuse_special};
 use crate::quoting::{quoted, quoted_path};
 
 /// The error for a file that cannot be written, with a suggestion.
@@ -34,6 +34,14 @@ pub fn unwritable(path: &Path, error: &io::Error) -> Failure {
         }
         _ => failure.because(error),
     }
+}
+
+/// A private directory for the files of this command.
+pub fn scratch_directory() -> Result<TemporaryDirectory, Failure> {
+    TemporaryDirectory::scratch("files").map_err(|error| {
+        let failure = Failure::new(Code::Unwritable, format!("cannot write {}", std::env::temp_dir().display()));
+        failure.because(&error).fix("set TMPDIR to a directory that you can write to")
+    })
 }
 
 /// The error for a file or directory that cannot be read, with a suggestion.

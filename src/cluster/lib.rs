@@ -31,6 +31,7 @@ pub mod failures;
 pub mod faults;
 pub mod file_failures;
 pub mod follow;
+pub mod former_member;
 pub mod host_record;
 pub mod inventory;
 pub mod joined;

@@ -24,7 +24,6 @@ const RESTART_FILE: &str = ".restarting";
 
 /// Why a command may not change a cluster now.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum LockError {
     /// `holder` is a text such as ``another `cluster up`, process 7,``.
     #[error("{holder} is changing {cluster}")]

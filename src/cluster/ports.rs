@@ -13,7 +13,6 @@ use super::steps::{JoiningNode, Step, Steps};
 
 /// An address that a node cannot use. Nothing was changed.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum PortError {
     #[error("{one} and {other} cannot both use {address}")]
     Shared { one: String, other: String, address: SocketAddr },

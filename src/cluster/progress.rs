@@ -10,7 +10,6 @@ pub type OnProgress<'a> = &'a dyn Fn(Progress<'_>);
 
 /// One event.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub enum Progress<'a> {
     /// These nodes are being started. An event for each of them follows, and then `StartFinished`.
     Starting(&'a [LocalNode]),

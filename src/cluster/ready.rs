@@ -19,7 +19,6 @@ const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Why a cluster did not become ready. Its nodes keep running.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum NotReady {
     /// A request to the nodes has failed.
     RequestFailed(Failure),

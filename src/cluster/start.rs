@@ -15,7 +15,6 @@ use super::{keep_running, lost, supervisor};
 
 /// Why nodes do not run.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum StartError {
     /// This process cannot start these nodes. Nothing was changed.
     #[error("{} cannot be started by this process", names(.0))]

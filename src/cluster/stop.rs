@@ -10,10 +10,10 @@ use super::local::{self, LocalCluster, LocalNode, Unreadable};
 use super::process::{self, POLL_INTERVAL, STOP_TIMEOUT};
 use super::progress::{OnProgress, Progress};
 use super::{place, supervisor};
+use crate::former_member::give_up_keys;
 
 /// Why a node could not be stopped, or its data not be deleted.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum StopError {
     /// `source`: why the node cannot be killed. It may belong to another user.
     #[error("{} is still running", directory.display())]
@@ -144,16 +144,11 @@ pub fn remove_directory(directory: &Path) -> Result<(), StopError> {
 }
 
 /// Waits until a node that the cluster has removed is down, and deletes its data with `purge`. No other node can use
-/// the data. Without `purge`, `give_up_keys` gets its directory.
+/// the data. Without `purge`, only its keys are deleted.
 ///
 /// # Errors
 /// The node is still running, or its data or keys cannot be deleted.
-pub fn retire(
-    node: &LocalNode,
-    purge: bool,
-    give_up_keys: fn(&Path) -> io::Result<()>,
-    on_progress: OnProgress<'_>,
-) -> Result<(), StopError> {
+pub fn retire(node: &LocalNode, purge: bool, on_progress: OnProgress<'_>) -> Result<(), StopError> {
     let directory = &node.directory;
     process::wait_until_down(std::slice::from_ref(directory), STOP_TIMEOUT);
     stop_removed(node, on_progress)?;
@@ -163,7 +158,7 @@ pub fn retire(
         return Ok(());
     }
     layout::note_removed(directory).map_err(|source| StopError::Unusable { directory: directory.clone(), source })?;
-    give_up_keys(directory)
+    give_up_keys(directory, true)
         .map_err(|source| StopError::Remove { directory: layout::identity_dir(directory), source })?;
     // The cluster's directory may have only a link to the node's directory.
     let place = std::fs::canonicalize(directory).unwrap_or_else(|_| directory.clone());

@@ -14,7 +14,6 @@ use super::stop::StopError;
 
 /// Why work on a cluster has stopped before its end.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum WorkError {
     /// A request to the nodes has failed.
     RequestFailed(Failure),

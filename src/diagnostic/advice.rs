@@ -15,7 +15,6 @@ use serde::{Serialize, Serializer};
 const PARENT_COMMANDS: [&str; 8] = ["cert", "cluster", "config", "leader", "log", "member", "snapshot", "token"];
 
 /// A command of raftctl with its options and arguments, as a user types it.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommandLine {
     /// The words of the command, such as `cluster start`.
@@ -73,12 +72,10 @@ impl Display for CommandLine {
 }
 
 /// The user's own command, with changes. Its values are not quoted, because the printer does that.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SameCommand(Vec<Change>);
 
 /// An option is named by its long form, such as `--file`, and a positional argument by its field, such as `file`.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
     Set(String, Option<OsString>),
@@ -176,7 +173,6 @@ pub fn last_resort(advice: impl Into<Advice>) -> Advice {
 }
 
 /// A command in the text of an advice.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mention {
     /// Its bytes in the text; empty if the text only implies it.

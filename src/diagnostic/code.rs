@@ -11,7 +11,6 @@ macro_rules! codes {
     ($($name:ident = $text:literal, $exit:ident;)+) => {
         /// The kind of a failure or a problem. Its text is `E` and four digits, of which the first two name the area.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        #[non_exhaustive]
         pub enum Code {
             $(#[doc = $text] $name,)+
         }

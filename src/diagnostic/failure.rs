@@ -24,7 +24,6 @@ pub struct Failure {
 
 /// What a caller may need to know beyond the code. Users do not see it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Circumstance {
     /// The request has waited in vain for a leader or a majority. The printer then names the missing nodes.
     NodesMissing,

@@ -4,7 +4,7 @@ use core::time::Duration;
 use std::io;
 use std::sync::Arc;
 
-use raftctl_transport::host_names::addresses_of;
+use raftctl_net::host_names::addresses_of;
 use raftctl_transport::identity::Identity;
 use raftctl_transport::tls_of_client;
 use rustls::pki_types::ServerName;
@@ -18,7 +18,6 @@ const ANSWER_BYTES_MAX: u64 = 4 * 1024;
 
 /// Why a program could not reach the node.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Unreachable {
     #[error("cannot connect: {0}")]
     Connect(io::Error),

@@ -49,7 +49,6 @@ impl TestNode {
             speaks: ENTRY_VERSION_NEWEST,
             program: None,
             secret: None,
-            start_archiver: |_| Ok(()),
             shared_port: None,
             make_process: |command| Command::new(command),
         };

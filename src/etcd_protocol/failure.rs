@@ -142,7 +142,6 @@ impl Failure {
                 (Code::FailedPrecondition, "etcdserver: permission is not granted to the role")
             }
             UsersError::Invalid => (Code::InvalidArgument, "etcdserver: invalid auth management"),
-            later => return Failure::garbled(&later.to_string()),
         };
         Failure::of(code, text)
     }

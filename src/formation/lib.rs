@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 /// What a node tells its peers about itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Presence {
     /// It has no data. It draws a new `nonce` at each start, and after each attempt to join.
     Empty { nonce: u64 },
@@ -25,7 +24,6 @@ pub enum Presence {
 
 /// The next step of a node without data. Numbers are positions in the answers.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Decision {
     Create,
     /// Ask these members for a token.
@@ -44,7 +42,6 @@ pub enum Decision {
 
 /// The state of a node without data.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Formation {
     /// The nonces of the last round, if all peers were empty in it.
     nonces: Option<Vec<u64>>,
@@ -85,7 +82,6 @@ impl Formation {
 
 /// What a member does for a peer without data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Admission {
     Invite(Goal),
     /// Remove this learner, and decide again. A node that replaced it would become a voter, and would leave behind the

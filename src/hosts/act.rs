@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::Write as _;
 use std::path::Path;
 
+use raftctl_cluster::file_failures::scratch_directory;
 use raftctl_cluster::host_record::{Binary, HostRecord, Release};
 use raftctl_cluster::plan::action::{self, SiteAction, Start};
 use raftctl_cluster::plan::site::Route;
@@ -17,7 +18,6 @@ use crate::error::unwritable;
 use crate::fleet::{Fleet, Machine, Notice, Notify};
 use crate::parallel::{at_once, on_all};
 use crate::protocol::{NewNode, Origin, Request};
-use crate::scratch_directory;
 use crate::site::no_node;
 
 /// What actions need from this machine.

@@ -16,7 +16,6 @@ pub mod binaries;
 pub mod error;
 pub mod fleet;
 pub mod former_hosts;
-pub mod former_member;
 pub mod new_witness;
 pub mod old_witness;
 pub mod parallel;
@@ -30,16 +29,7 @@ pub mod transport;
 pub mod tunnel;
 pub mod unit;
 
-use raftctl_cluster::atomic_file::TemporaryDirectory;
 use raftctl_diagnostic::{Code, Failure};
-
-use crate::error::unwritable;
-
-/// A private directory for the files of this command.
-pub fn scratch_directory() -> Result<TemporaryDirectory, Failure> {
-    let fix = "set TMPDIR to a directory that you can write to";
-    TemporaryDirectory::scratch("files").map_err(|error| unwritable(&std::env::temp_dir(), &error).fix(fix))
-}
 
 fn block_on<T>(work: impl Future<Output = T>) -> Result<T, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();

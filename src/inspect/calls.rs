@@ -18,7 +18,6 @@ const SNAPSHOT_BYTES_MAX: u64 = 256 << 20;
 
 /// A call as the program gets it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LoggedCall {
     /// The entry that holds it.
     pub index: u64,

@@ -23,7 +23,6 @@ const POLL: Duration = Duration::from_millis(25);
 
 /// Whether an entry is committed. In JSON, it is true, null or false.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Certainty {
     Committed,
     /// It may be committed, now or later, or be replaced.
@@ -34,7 +33,6 @@ pub enum Certainty {
 
 /// What is known about the entries of one log.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Commits {
     own: Source,
     others: Vec<Source>,

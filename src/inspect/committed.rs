@@ -18,7 +18,6 @@ use super::votes::{self, Election};
 
 /// Which entries count. Logs are named by their positions in the input.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Decision {
     /// Pairs of logs that cannot be of one history. If there are any, do not combine the logs: see `histories`.
     pub conflicts: Vec<Conflict>,
@@ -46,7 +45,6 @@ pub struct Decision {
 /// Whether any write after `Decision::last` was acknowledged. Gaps before that entry are for the reader of the entries
 /// to find.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Completeness {
     /// None was: the logs of a majority of the voters are intact.
     Complete,
@@ -58,7 +56,6 @@ pub enum Completeness {
 
 /// A voter that may have entries that no given log shows.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Unseen {
     pub node: NodeId,
     pub name: String,
@@ -68,7 +65,6 @@ pub struct Unseen {
 
 /// Two logs that cannot be of one history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Conflict {
     pub between: [usize; 2],
     /// An entry of each log; Raft excludes that both exist. None if the logs have different cluster ids.

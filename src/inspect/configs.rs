@@ -13,7 +13,6 @@ use super::log::Source;
 
 /// Changes in a configuration entry, except those of members and votes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ConfigChange {
     /// The settings of the cluster before and after the entry; none if it does not change them.
     pub settings: Option<(Settings, Settings)>,

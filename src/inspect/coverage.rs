@@ -24,7 +24,6 @@ pub struct Coverage {
 
 /// What is known of a state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Judgement {
     /// The state has every write that was acknowledged before this time; none if no such time is known.
     pub complete_until_ms: Option<u64>,

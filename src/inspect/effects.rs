@@ -24,7 +24,6 @@ const REMEMBERED_MAX: usize = 100_000;
 
 /// What a write does when its entry is applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Effect {
     /// It is carried out as requested.
     Accepted,
@@ -38,7 +37,6 @@ pub enum Effect {
 
 /// Why the effect of a write is not known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Unknown {
     /// The files do not lead to the state before the write, or do not show what etcd did with it.
     StateMissing,

@@ -17,7 +17,6 @@ use super::reader::{ALL, Event, Reader};
 
 /// Both ends of a log.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Extent {
     pub source: Source,
     /// None if it has no segment.

@@ -21,7 +21,6 @@ const COMPRESSORS: [(&[u8], &str); 5] = [
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Format {
     Empty,
     Compressed {

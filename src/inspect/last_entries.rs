@@ -17,7 +17,6 @@ const TEXT_COLUMNS_MAX: usize = 200;
 
 /// The last entries. If none of them is a write, as after some restarts, the last write comes before them.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct LastEntries {
     newest: VecDeque<(RecordHeader, Bytes)>,
     /// The last write before `newest`.

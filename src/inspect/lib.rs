@@ -47,7 +47,6 @@ pub mod filter;
 pub mod format;
 pub mod identify;
 pub mod last_entries;
-#[doc(hidden)]
 pub mod lines;
 pub mod log;
 pub mod log_end;

@@ -8,7 +8,6 @@ use raftctl_raft::{ClusterId, Config, Index, LogId, NodeId, Term};
 
 /// The log of one member. Set what is known, and `push` the entries that are readable.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct MemberLog {
     /// Name of the log in messages.
     pub name: String,

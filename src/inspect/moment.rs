@@ -17,7 +17,6 @@ use super::survivor::Found;
 
 /// The state that a user asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Target {
     /// The newest one.
     End,
@@ -29,7 +28,6 @@ pub enum Target {
 
 /// Whose revision a number is. Clients written for etcd count only changes, so their revisions may be lower.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Numbering {
     /// An index, unless etcd's clients know another state by this number.
     Unstated,
@@ -40,7 +38,6 @@ pub enum Numbering {
 
 /// What is known besides the log.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Search<'a> {
     /// The last entry of the log that counts.
     pub up_to: Index,
@@ -54,7 +51,6 @@ pub struct Search<'a> {
 
 /// Why `find_state` has no state.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum FindError {
     #[error(transparent)]
     Replay(#[from] ReplayError),

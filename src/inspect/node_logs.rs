@@ -33,7 +33,6 @@ const COMPRESSED_ENDINGS: &[&str] = &[".gz", ".xz", ".zst", ".bz2"];
 
 /// Why no logs could be read.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum NodeLogsError {
     #[error("{}: {source}", path.display())]
     Io { path: PathBuf, source: io::Error },
@@ -47,7 +46,6 @@ pub enum NodeLogsError {
 
 /// The content of all logs that were found.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct NodeLogs {
     /// Name of the cluster, if the settings of a node are beside its log.
     pub cluster: Option<String>,

@@ -21,7 +21,6 @@ const DIRECTORIES_MAX: usize = 10_000;
 const LOST_AND_FOUND: &str = "lost+found";
 
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Nodes {
     /// The logs that open. They may still be damaged.
     pub logs: Vec<Source>,
@@ -30,7 +29,6 @@ pub struct Nodes {
 
 /// A node whose log is missing or does not open, or a directory that may hide nodes.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Unread {
     pub source: Source,
     pub error: WalkError,

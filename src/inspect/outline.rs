@@ -9,7 +9,6 @@ use super::survivor::{Scan, TermRun};
 
 /// The default is the outline of an empty log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Outline {
     /// The entries by term, the oldest first. Earlier ones may be left out.
     pub terms: Vec<TermRun>,

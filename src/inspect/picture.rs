@@ -46,10 +46,6 @@ pub struct SegmentPicture {
 #[derive(Debug, Default)]
 pub struct SegmentMapBuilder(Vec<SegmentMap>);
 
-/// The name of [`SegmentMapBuilder`] in version 0.1.
-#[deprecated = "it is called SegmentMapBuilder"]
-pub type Artist = SegmentMapBuilder;
-
 #[derive(Debug)]
 struct SegmentMap {
     file: Arc<Path>,

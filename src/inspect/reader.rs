@@ -26,7 +26,6 @@ const RESTARTS_MAX: u32 = 100;
 
 /// What a reader finds, in log order.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Event {
     /// Segments are read whole, so a record may be outside the range.
     Item(Item),
@@ -43,7 +42,6 @@ pub enum Event {
 
 /// Entries of the range that cannot be delivered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Gap {
     pub first: Index,
     pub last: Index,
@@ -53,7 +51,6 @@ pub struct Gap {
 
 /// Iterates over the events of one log.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Reader {
     source: Source,
     range: RangeInclusive<Index>,

@@ -49,7 +49,6 @@ pub struct Loss {
 
 /// What a recovery leaves out although survivors may have it: it uses one log, and only up to its first damage.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Dropped {
     /// The entry after the last one that the new cluster gets.
     pub first: u64,

@@ -150,7 +150,6 @@ fn describe_change(change: &UserChange, style: Style) -> String {
         UserChange::RevokePermission { role, keys } => {
             format!("let role {role} no longer use {}", describe_keys(keys, style))
         }
-        _ => UNKNOWN.to_owned(),
     }
 }
 

@@ -53,7 +53,6 @@ use super::moment::Target;
 
 /// What was found in the directories.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Rescued {
     pub state: StateMachine,
     pub report: Report,
@@ -72,7 +71,6 @@ enum Until {
 
 /// Why nothing can be rescued.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum RescueError {
     #[error("{path} contains no etcd files")]
     NoMember { path: String },

@@ -10,7 +10,6 @@ const LEASE_SLACK_MS: u64 = 2_000;
 
 /// The keys and leases of the running cluster.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Present {
     /// All keys in the range, in order.
     pub entries: Vec<Entry>,
@@ -23,7 +22,6 @@ pub struct Present {
 
 /// A key that is not as it was.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct KeyPlan {
     /// The key as it was, and as it is. At least one exists.
     pub then: Option<Entry>,
@@ -32,7 +30,6 @@ pub struct KeyPlan {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Action {
     /// Puts the earlier value, with this lease.
     Put(LeasePlan),
@@ -51,7 +48,6 @@ pub enum Action {
 
 /// The lease of a key that is put back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum LeasePlan {
     /// One that exists, or `LeaseId::NONE`.
     Existing(LeaseId),

@@ -15,7 +15,6 @@ const GROUPS_MAX: usize = TXN_PARTS_MAX - GROUP_KEYS_MAX;
 
 /// What is to happen to one key, unless it was written again since the command has read it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Change {
     pub key: Vec<u8>,
     /// The value to put; none to delete the key.
@@ -61,7 +60,6 @@ impl Change {
 
 /// Changes that fit into one transaction, in groups that take effect or not, each by itself.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Piece {
     pub groups: Vec<Vec<Change>>,
     pub bytes: u64,

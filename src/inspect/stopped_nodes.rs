@@ -46,7 +46,6 @@ pub type NamedBackup<'a> = (&'a str, ClusterId, &'a Loaded);
 
 /// A state, and what may be wrong with it.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct FoundState {
     pub state: EarlierState,
     /// Position of the source with its last entry; none if it is the backup.
@@ -58,7 +57,6 @@ pub struct FoundState {
 
 /// Why a state may not be the one that clients have seen.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Doubt {
     #[error("the result lacks writes: entries {first}..{last} were committed, but none of the logs has them")]
     LacksWrites { first: Index, last: Index },
@@ -120,7 +118,6 @@ impl Doubt {
 
 /// Why directories cannot be used together.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum StoppedError {
     #[error("cannot read the log")]
     Walk { source_at: usize, source: WalkError },

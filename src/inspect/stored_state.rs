@@ -20,7 +20,6 @@ const LOG_BYTES_MAX: u64 = 512 * 1024 * 1024;
 
 /// The state on the disk of a node. A part that cannot be read is none.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct StoredState {
     pub term: Option<u64>,
     /// The last entry of the newest snapshot, and when that was written.

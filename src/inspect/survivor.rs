@@ -166,7 +166,6 @@ pub fn survivor(source: &Source, progress: &Progress<'_>) -> Result<Survivor, Su
 
 /// The end of the state that `survivor` would build.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Recoverable {
     pub last: LogId,
     pub config: Arc<Config>,

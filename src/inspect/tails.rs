@@ -27,10 +27,6 @@ pub struct Tail {
     pub reason: String,
 }
 
-/// The name of [`CommitStatus`] in version 0.1.
-#[deprecated = "it is called CommitStatus"]
-pub type Fate = CommitStatus;
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum CommitStatus {

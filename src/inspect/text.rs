@@ -37,13 +37,11 @@ fn plain_ascii(bytes: &[u8]) -> Option<&str> {
 }
 
 /// Whether a text has a control character of ASCII, such as the one that begins a colour.
-#[doc(hidden)]
 pub fn has_ascii_control(text: &str) -> bool {
     has_byte(text.as_bytes(), |byte| byte.is_ascii_control())
 }
 
 /// Whether a text has a quote, or a character at which a spreadsheet may end a cell.
-#[doc(hidden)]
 pub fn has_csv_punctuation(text: &str) -> bool {
     has_byte(text.as_bytes(), |byte| (byte < b' ') | (byte == b'"') | (byte == b',') | (byte == b';'))
 }

@@ -29,7 +29,6 @@ const NAME_BYTES_MAX: usize = 32 << 20;
 
 /// What the writes of a group have in common.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Grouping {
     Key,
     /// The key up to the first separator after the prefix of the filter, as in `scan --sum`.
@@ -42,21 +41,18 @@ pub enum Grouping {
 
 /// The number by which groups are ranked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Order {
     Writes,
     Bytes,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Count {
     pub writes: u64,
     pub size_bytes: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Group {
     pub name: Vec<u8>,
     pub count: Count,
@@ -66,7 +62,6 @@ pub struct Group {
 
 /// The largest groups of a log. All counts but those of the groups are always exact.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Usage {
     /// The largest first.
     pub groups: Vec<Group>,

@@ -101,18 +101,6 @@ pub struct Request {
     pub ask: RequestBody,
 }
 
-/// The name of [`AdministrationAnswer`] in version 0.1.
-#[deprecated = "it is called AdministrationAnswer"]
-pub type Administered = AdministrationAnswer;
-
-/// The name of [`WriteTimings`] in version 0.1.
-#[deprecated = "it is called WriteTimings"]
-pub type Receipt = WriteTimings;
-
-/// The name of [`RequestBody`] in version 0.1.
-#[deprecated = "it is called RequestBody"]
-pub type Ask = RequestBody;
-
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RequestBody {
     /// A write that `codec::entry::encode_command` has encoded, and `codec::entry::append_session` has extended if it

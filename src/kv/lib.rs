@@ -1,7 +1,7 @@
 //! The replicated key-value store as values and bytes: its state machine, the requests of its clients, and their
 //! encoding. Pure: it has no clock, file, socket or thread.
 //!
-//! `codec` is in this crate because most types of `state_machine` and `api` are `#[non_exhaustive]`. Only their own
+//! `codec` is in this crate because the library's types of `state_machine` are `#[non_exhaustive]`. Only their own
 //! crate can match them without a wildcard, so a new variant or field does not compile until it has an encoding.
 
 #![forbid(unsafe_code)]

@@ -2,7 +2,6 @@
 //!
 //! The archiver may hang in a call to its store, so the event loop decides whether it is late.
 
-use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
@@ -16,6 +15,7 @@ use raftctl_storage::Recovered;
 use raftctl_storage::layout::{BackupConfig, NodeFile};
 use tokio::sync::watch;
 
+use crate::archiver;
 use crate::event_loop::ProcessInfo;
 use crate::old_volume::{OldVolume, StartCheck};
 use crate::replaced::Replacement;
@@ -32,10 +32,6 @@ const FINISH_TIME_MAX: Duration = Duration::from_secs(3);
 
 const STORE_FIX: &str = "check the store, and the network to it";
 
-/// Starts the archiver on a thread of its own.
-pub type StartArchiver = fn(ArchiverSetup) -> io::Result<()>;
-
-#[non_exhaustive]
 pub struct ArchiverSetup {
     pub dir: PathBuf,
     pub file: NodeFile,
@@ -79,7 +75,6 @@ impl ArchiverLink {
     }
 }
 
-#[non_exhaustive]
 #[derive(Clone, Debug)]
 pub struct ArchiverReport {
     /// What the archiver has found. Others get it from `recent_facts`.
@@ -118,7 +113,7 @@ pub(crate) fn start(
     let (report, reports) = watch::channel(ArchiverReport::new(address));
     let (dir, file, log, start_check) = (options.dir.clone(), file.clone(), Arc::clone(log), Some(check));
     let (sender, stopped) = mpsc::sync_channel(1);
-    (options.start_archiver)(ArchiverSetup { dir, file, config, turn, log, report, replacement, stopped, start_check })
+    archiver::start(ArchiverSetup { dir, file, config, turn, log, report, replacement, stopped, start_check })
         .map_err(|source| NodeError::System { what: "cannot start the continuous backup", source })?;
     facts.backup = Some(ArchiverLink { reports, stopped: sender, was_leader: false });
     Ok(Some(volume))

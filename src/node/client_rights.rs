@@ -7,11 +7,11 @@ use raftctl_diagnostic::Code;
 use raftctl_kv::api::{Answer, ClientId, Refused, Response};
 use raftctl_observe::Level;
 use raftctl_raft::{Change, Config, ENTRY_VERSION_OF_DECLARATIONS, ENTRY_VERSION_OF_SUCCESSION, Revoked};
+use raftctl_system::clock::wall_ms;
 use raftctl_transport::identity::{
     CertificateFacts, ClientRole, ClientRules, DeclarationChange, Declarations, KeepRequest, Subject, Succession,
 };
 
-use crate::clock::wall_ms;
 use crate::event_loop::EventLoop;
 use crate::principal::{Port, Principal};
 

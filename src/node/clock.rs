@@ -1,11 +1,11 @@
-//! The node's two clocks: one that never goes back, for every decision, and the wall clock for display.
+//! The node's clock for every decision, which never goes back.
 //!
-//! The first one also counts while the machine sleeps. A leader's lease is measured with it, so a leader that has slept
+//! It also counts while the machine sleeps. A leader's lease is measured with it, so a leader that has slept
 //! finds its lease ended (R99). It does not count while the host pauses a virtual machine: `raft.lease_reads` is not
 //! meant for such machines.
 
 use core::time::Duration;
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::Instant;
 
 use raftctl_raft::Time;
 use raftctl_system::clock::since_boot;
@@ -39,11 +39,6 @@ impl Clock {
     pub fn instant_of(&self, time: Time) -> Instant {
         Instant::now() + time.since(self.now())
     }
-}
-
-/// Milliseconds since 1970 by the wall clock; 0 when the clock stands before that.
-pub fn wall_ms() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
 }
 
 #[cfg(test)]

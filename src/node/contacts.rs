@@ -14,9 +14,9 @@ use raftctl_observe::{Level, Log};
 use raftctl_raft::{Config, Index, MEMBERS_MAX, NodeId};
 use raftctl_replica::Input;
 use raftctl_storage::layout::NodeFile;
+use raftctl_system::clock::wall_ms;
 use raftctl_transport::{Distrust, Transport};
 
-use crate::clock::wall_ms;
 use crate::event_loop::EventLoop;
 
 /// For each peer whose certificate was refused, what was wrong with it, and the full reason.

@@ -25,12 +25,13 @@ use raftctl_replica::{Input, Outputs, Replica};
 use raftctl_storage::kept_logs::SharedOldestState;
 use raftctl_storage::{SyncLatency, begin_recovery, layout};
 use raftctl_story::NodeEvent;
+use raftctl_system::clock::wall_ms;
 use raftctl_system::threads::Threads;
 use raftctl_transport::{Transport, TransportEvent};
 use tokio::sync::mpsc;
 
 use crate::batching::{Batching, WritePath};
-use crate::clock::{Clock, wall_ms};
+use crate::clock::Clock;
 use crate::copies::Copies;
 use crate::cuts::Cuts;
 use crate::disk_monitor::DiskMonitor;

@@ -11,8 +11,8 @@ use raftctl_kv::api::{
 use raftctl_observe::Level;
 use raftctl_raft::{Config, NodeId, Time};
 use raftctl_replica::Input;
+use raftctl_system::clock::wall_ms;
 
-use crate::clock::wall_ms;
 use crate::event_loop::EventLoop;
 
 /// The faults of this node, and their end.

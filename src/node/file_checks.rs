@@ -21,13 +21,13 @@ use raftctl_storage::file_check::rules::{Cursor, Part, Schedule};
 use raftctl_storage::file_check::{FileCheck, Finding};
 use raftctl_storage::layout::{self, NodeFile, files};
 use raftctl_storage::{Note, OnCorruption, starts};
+use raftctl_system::clock::wall_ms;
 use raftctl_system::threads::{Threads, lower_priority};
 use raftctl_transport::identity::Identity;
 use tokio::sync::{mpsc, watch};
 
 use self::remedy::Remedy;
 use self::repair::{Job, NodeLink, doubts_state};
-use crate::clock::wall_ms;
 use crate::journal_thread::describe;
 use crate::start::NodeError;
 

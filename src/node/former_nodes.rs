@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use raftctl_kv::api::problems::{FORMER_NODES, Problem, Severity};
+use raftctl_net::host_names::is_loopback;
 use raftctl_observe::{Level, Log};
 use raftctl_storage::layout::{self, FileError, OldNode};
 use raftctl_storage::restore::is_after_restore;
 use raftctl_system::threads::Threads;
-use raftctl_transport::host_names::is_loopback;
 use raftctl_transport::identity::host_of;
 use raftctl_transport::presence::answers_at;
 use tokio::sync::watch;

@@ -12,13 +12,14 @@ use raftctl_kv::api::clients::{CLIENTS_MAX, ClientReport, KnownClient, KnownClie
 use raftctl_kv::api::problems::{Problem, ROTATION_OPEN, Severity};
 use raftctl_kv::api::{Answer, ClientId, Refused};
 use raftctl_kv::codec::client::{WireAnswer, WireResponse};
+use raftctl_net::host_names::is_loopback;
 use raftctl_observe::{Level, Log};
 use raftctl_raft::{Index, Member, NodeId};
 use raftctl_storage::disk::{self, RealDisk};
 use raftctl_storage::layout::files;
+use raftctl_system::clock::wall_ms;
 use raftctl_system::threads::Threads;
 use raftctl_transport::LocalNode;
-use raftctl_transport::host_names::is_loopback;
 use raftctl_transport::identity::{
     CertificateFacts, ClientRole, Identity, NODE_ADMIN, Subject, authority_hash, authority_text,
 };
@@ -282,7 +283,7 @@ fn entry_of(certificate: &CertificateFacts, name: &str) -> Option<KnownClient> {
 
 fn entry_used_now(certificate: &CertificateFacts, name: &str) -> Option<KnownClient> {
     let mut client = entry_of(certificate, name)?;
-    client.connected_ms = Some(super::wall_ms());
+    client.connected_ms = Some(wall_ms());
     client.first_connected_ms = client.connected_ms;
     client.needed_ms = client.connected_ms;
     Some(client)
@@ -346,7 +347,7 @@ impl State {
     /// Returns whether other nodes need to hear of it. `top` asks every second, so a recent time is left as it is.
     fn note_open_connections(&mut self) -> bool {
         self.open.retain(|_, client| client.strong_count() > 0);
-        let since_ms = super::wall_ms().checked_sub(RECENT_MS);
+        let since_ms = wall_ms().checked_sub(RECENT_MS);
         let recent = self.known.all().filter(|known| known.connected_ms > since_ms);
         let recent: BTreeMap<_, _> = recent.map(|known| (known.id(), known.needed_ms)).collect();
         let mut open = self.open_connections(|_| true);
@@ -371,7 +372,7 @@ impl State {
     }
 
     fn open_connections(&self, is_wanted: impl Fn(&KnownClient) -> bool) -> Vec<KnownClient> {
-        let now_ms = super::wall_ms();
+        let now_ms = wall_ms();
         let open = self.open.iter().filter_map(|((_, port), client)| Some((*port, client.upgrade()?)));
         let wanted = open.filter(|(_, client)| is_wanted(client));
         wanted.map(|(port, client)| Arc::unwrap_or_clone(client).still_open(port == Port::Native, now_ms)).collect()

@@ -10,6 +10,7 @@
 #![forbid(unsafe_code)]
 
 mod access_control;
+mod archiver;
 mod backup;
 mod batching;
 mod cert_renewal;
@@ -71,8 +72,7 @@ mod testing;
 mod witness;
 mod worker;
 
-pub use backup::{ArchiverReport, ArchiverSetup, FinalState, StartArchiver, revocation_of_key};
-pub use clock::wall_ms;
+pub use backup::revocation_of_key;
 pub use condition::SharedCondition;
 pub use gate::{Gate, Pass};
 pub use http::{Page, Reply};
@@ -80,10 +80,8 @@ pub use last_failure::fatal_entry_problem;
 pub use long_reads::LowPriorityThreads;
 pub use members::{IdentityWatch, MemberAddress};
 pub use memory_monitor::lacking_memory;
-pub use old_volume::StartCheck;
 pub use principal::{Port, Principal, Principals};
 pub use program::MakeProcess;
-pub use replaced::Replacement;
 pub use resources::{LIMIT_REACHED, bytes_below};
 pub use services::{EtcdSetup, Running, ServeEtcd};
 pub use start::{Finished, NodeError, NodeOptions, SecretFingerprint, Supervision, run, run_until, run_with_etcd};

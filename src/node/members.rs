@@ -11,18 +11,18 @@ use raftctl_kv::api::{
     Administration, AdministrationAnswer, Answer, ClientId, Refused, Request, RequestBody, Response, SettingsChange,
 };
 use raftctl_kv::codec::client::{STATUS_REQUEST_BIT, WireResponse};
+use raftctl_net::host_names::is_loopback;
 use raftctl_observe::Level;
 use raftctl_raft::{Change, Config, Index, NodeId, Registration, Time};
 use raftctl_replica::{ChangeOutcome, ChangeTicket, Input, Replica};
 use raftctl_storage::layout::NodeFile;
-use raftctl_transport::host_names::is_loopback;
+use raftctl_system::clock::wall_ms;
 use raftctl_transport::identity::{CertificateFacts, ClientRules, Identity};
 use raftctl_transport::{JoinerId, Membership, PeerAddress};
 use tokio::sync::{mpsc, watch};
 
 use crate::access_control::{AccessControl, Step};
 use crate::cert_renewal::{RenewalResult, RenewalState, run_renewal};
-use crate::clock::wall_ms;
 use crate::contacts::Distrusted;
 use crate::event_loop::EventLoop;
 use crate::surplus_keys::{self, Evidence, Report};

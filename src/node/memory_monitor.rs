@@ -20,11 +20,11 @@ use raftctl_replica::Input;
 use raftctl_storage::disk::RealDisk;
 use raftctl_storage::layout::{self, MemoryNeed};
 use raftctl_storage::snapshot::newest_memory_bytes;
+use raftctl_system::clock::wall_ms;
 use raftctl_system::heap;
 use raftctl_system::memory::{LimitKind, MemoryLimit, MemoryLimits};
 use raftctl_transport::budget::Budget;
 
-use crate::clock::wall_ms;
 use crate::event_loop::EventLoop;
 use crate::last_failure;
 use crate::memory_problem::{MemoryFacts, need};

@@ -24,7 +24,6 @@ const STORE_WAIT_MAX: Duration = Duration::from_secs(5);
 const REPORT_AFTER: Duration = Duration::from_secs(3);
 
 /// Asks the archiver whether the archive continues the log with which the node has started.
-#[non_exhaustive]
 pub struct StartCheck {
     pub last: LogId,
     /// The checksum of that entry.

@@ -13,17 +13,17 @@ use raftctl_kv::api::{
     RequestBody, Response,
 };
 use raftctl_kv::codec::client::WireAnswer;
+use raftctl_net::host_names::is_loopback;
 use raftctl_observe::EtcdMeter;
 use raftctl_observe::etcd_metrics::{self, EtcdFacts};
 use raftctl_observe::metrics::{self, Histogram, MetricsInput, Tally};
 use raftctl_raft::{Index, NodeId, Time};
 use raftctl_replica::Input;
 use raftctl_storage::{SYNC_CLASSES_MICROS, SyncCounts, layout};
+use raftctl_system::clock::wall_ms;
 use raftctl_system::usage;
-use raftctl_transport::host_names::is_loopback;
 use raftctl_transport::identity::host_of;
 
-use crate::clock::wall_ms;
 use crate::event_loop::EventLoop;
 use crate::http::{Page, PageRequest, Reply};
 use crate::resources::bytes_below;
@@ -174,7 +174,7 @@ impl EventLoop {
         facts.oldest_state = *self.oldest_state.lock().expect("no holder of the lock panics");
         facts.clients = u32::try_from(self.transport.client_count()).unwrap_or(u32::MAX);
         facts.backup = self.facts.backup.as_ref().map(|backup| backup.reports.borrow().recent_facts());
-        facts.clock_ms = Some(super::wall_ms());
+        facts.clock_ms = Some(wall_ms());
         facts.build = raftctl_system::build_id::own().map(str::to_owned);
         facts.has_secret = Some(self.facts.secret.is_some());
         facts.secret_fingerprint = self.facts.secret.as_ref().and_then(|fingerprint| fingerprint.borrow().clone());

@@ -14,8 +14,8 @@ use raftctl_storage::disk::RealDisk;
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_storage::snapshot::fetched_path;
 use raftctl_storage::{OnCorruption, check_record};
+use raftctl_system::clock::wall_ms;
 
-use crate::clock::wall_ms;
 use crate::event_loop::EventLoop;
 use crate::peer_snapshot;
 

@@ -39,7 +39,6 @@ const END_TIME_MAX: Duration = Duration::from_secs(1);
 pub type ServeEtcd = fn(EtcdSetup) -> io::Result<()>;
 
 /// Everything that the etcd service needs.
-#[non_exhaustive]
 pub struct EtcdSetup {
     pub listener: TcpListener,
     /// Whether clients must use TLS.
@@ -214,7 +213,7 @@ fn whom_served(address: EtcdAddress, only_user: Option<u32>) -> &'static str {
 /// The address at which this node reaches itself.
 fn own_address(file: &NodeFile) -> String {
     let Ok(listen) = file.listen.parse::<SocketAddr>() else { return file.listen.clone() };
-    raftctl_transport::host_names::on_own_machine(listen).to_string()
+    raftctl_net::host_names::on_own_machine(listen).to_string()
 }
 
 fn save_ports(dir: &Path, file: &NodeFile, new_file: &NodeFile, log: &Log) {

@@ -22,6 +22,7 @@ use raftctl_storage::layout::{self, LastFailure, NodeFile, ProgramCommand, RunFi
 use raftctl_storage::starts::{self, StartsError};
 use raftctl_storage::{Journal, JournalOptions, OpenError, Recovered, SyncMode};
 use raftctl_story::{NodeEvent, Record};
+use raftctl_system::clock::wall_ms;
 use raftctl_system::parent::end_with_parent;
 use raftctl_transport::budget::Budget;
 use raftctl_transport::identity::ClientRules;
@@ -36,7 +37,7 @@ pub use self::error::NodeError;
 use self::error::is_refused_by_system;
 use crate::access_control::{AccessControl, renew_with_own_key};
 use crate::client_faults::{ClientFaultFiles, ClientFaults};
-use crate::clock::{Clock, wall_ms};
+use crate::clock::Clock;
 use crate::copies::Copies;
 use crate::cuts::Cuts;
 use crate::disk_monitor::DiskMonitor;
@@ -88,8 +89,6 @@ pub struct NodeOptions {
     pub program: Option<LinkedProgram>,
     /// Makes the process of the user's program.
     pub make_process: MakeProcess,
-    /// Called if the node has a continuous backup.
-    pub start_archiver: super::StartArchiver,
     /// Set if this process admits peers that know a shared secret.
     pub secret: Option<SecretFingerprint>,
     /// Set if this process listens on the node's TCP port already.

@@ -12,9 +12,9 @@ use raftctl_kv::api::{Answer, Consistency, NodeStatus, Query, Refused, Request, 
 use raftctl_kv::state_machine::{Change, Entry, EtcdRevisions, History, KeyRevisions, StateMachine, Users};
 use raftctl_raft::{Config, Index, NodeId, Term, Time};
 use raftctl_replica::{Input, SharedRead};
+use raftctl_system::clock::wall_ms;
 use tokio::sync::{mpsc, oneshot, watch};
 
-use crate::clock::wall_ms;
 use crate::condition::SharedCondition;
 use crate::event_loop::EventLoop;
 use crate::http::{Page, PageRequest, Reply};
@@ -43,7 +43,6 @@ pub struct StateHandle {
 }
 
 /// Result of a query.
-#[non_exhaustive]
 #[derive(Clone, Debug)]
 pub struct View<T> {
     /// The index as of which `content` is true.
@@ -59,7 +58,6 @@ pub struct View<T> {
 }
 
 /// Changes of the replicated map.
-#[non_exhaustive]
 #[derive(Clone, Debug)]
 pub struct Changes {
     /// Complete revisions, the oldest first. After `StateHandle::changes_to_drain`, only `drain` returns them all.
@@ -82,7 +80,6 @@ impl Changes {
 }
 
 /// Why a query has no result.
-#[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StateQueryError {
     #[error("this node has had no leader for some time")]

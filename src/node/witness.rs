@@ -15,13 +15,13 @@ use raftctl_raft::{
     ClusterId, Index, NodeId, Time, WitnessAnswer, WitnessDefect, WitnessId, WitnessRequest, WitnessState,
 };
 use raftctl_replica::Input;
+use raftctl_system::clock::wall_ms;
 use raftctl_witness::{
     ANSWER_TIME_MAX, CHECK_PAUSE_MIN, Cause, TrustedStores, WitnessAddress, WitnessError, WitnessStore,
 };
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-use crate::clock::wall_ms;
 use crate::event_loop::EventLoop;
 
 /// Code of the problem that a node cannot use the witness.

@@ -11,7 +11,7 @@ use hyper::client::conn::http1;
 use hyper::header::HeaderMap;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
-use raftctl_transport::host_names::addresses_of;
+use raftctl_net::host_names::addresses_of;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite};

@@ -42,7 +42,7 @@ impl TlsFiles {
             // Some of the system's certificates may be damaged. The others are enough for most servers.
             roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         }
-        let provider = raftctl_transport::crypto_provider();
+        let provider = raftctl_net::crypto_provider();
         let usual = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::clone(&provider)).build();
         let fix = "install the package ca-certificates, or name a CA with `ca=FILE` in the address";
         let usual = usual.map_err(|_| StoreError::misconfigured("this machine trusts no CA", fix))?;
@@ -148,7 +148,7 @@ mod tests {
         let named = self_signed();
         let mut roots = RootCertStore::empty();
         roots.add(named.clone()).unwrap();
-        let provider = raftctl_transport::crypto_provider();
+        let provider = raftctl_net::crypto_provider();
         let usual = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build().unwrap();
         let verifier = Verifier { usual, named: vec![named.clone()] };
         let accepts = |leaf, host: &'static str, now| {

@@ -35,7 +35,7 @@ pub(crate) fn as_admin(group: &Group) -> Option<ClientOptions> {
     let own = Endpoint {
         id: NodeFile::read(&group.directory).ok()?.id,
         name: group.name.clone(),
-        address: raftctl_transport::host_names::on_own_machine(group.listen).to_string(),
+        address: raftctl_net::host_names::on_own_machine(group.listen).to_string(),
     };
     Some(ClientOptions { cluster: identity.cluster(), endpoints: vec![own], identity, pinned: None })
 }

@@ -10,9 +10,9 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use raftctl_net::host_names::addresses_of;
 use raftctl_transport::accept::serve_newest;
 use raftctl_transport::exit_notice;
-use raftctl_transport::host_names::addresses_of;
 use raftctl_transport::tcp_port::{FIRST_BYTE_WAIT, SharedPort};
 use rcgen::{CertificateParams, KeyPair};
 use ring::hmac;
@@ -53,7 +53,6 @@ const BEFORE_SEED: [u8; 16] = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0
 
 /// The secret of one cluster.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Secret {
     file: PathBuf,
     cluster: String,
@@ -99,7 +98,7 @@ impl Secret {
 
     fn connector(&self) -> io::Result<TlsConnector> {
         let (roots, chain, key) = self.credentials()?;
-        let builder = ClientConfig::builder_with_provider(raftctl_transport::crypto_provider());
+        let builder = ClientConfig::builder_with_provider(raftctl_net::crypto_provider());
         let config = builder
             .with_protocol_versions(&[&rustls::version::TLS13])
             .and_then(|builder| builder.with_root_certificates(roots).with_client_auth_cert(chain, key));

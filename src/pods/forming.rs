@@ -12,9 +12,9 @@ use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_formation::{Decision, Formation, Presence};
 use raftctl_kv::codec::token::Token;
-use raftctl_node::wall_ms;
 use raftctl_recovery::replacer::Verdict;
 use raftctl_storage::layout;
+use raftctl_system::clock::wall_ms;
 use raftctl_transport::identity::Handover;
 
 use crate::answers::IdlePresence;
@@ -62,7 +62,7 @@ fn get_data(pod: &Pod, idle: &IdlePresence, may_create: bool, source: &dyn DataS
     let group = &pod.group;
     let aside = former(&group.directory);
     if layout::is_removed(&group.directory) {
-        if let Err(error) = raftctl_recovery::give_up_keys(&group.directory, false) {
+        if let Err(error) = raftctl_cluster::former_member::give_up_keys(&group.directory, false) {
             pod.report(Event::DutyFailed(&unusable(&layout::identity_dir(&group.directory), &error)));
         }
         set_aside(&group.directory).map_err(|error| unusable(&group.directory, &error))?;

@@ -11,10 +11,10 @@ use std::time::Instant;
 
 use hyper::{Request, StatusCode, header};
 use raftctl_formation::ordinal;
+use raftctl_net::host_names;
 use raftctl_objects::http::send_within;
 use raftctl_objects::tls::TlsFiles;
 use raftctl_recovery::of_pod::ARCHIVE_ANNOTATION;
-use raftctl_transport::host_names;
 use serde_json::Value;
 
 use crate::pod_template::PodTemplate;
@@ -47,7 +47,6 @@ const SET_TTL: Duration = Duration::from_secs(10);
 
 /// The StatefulSet of this pod. Its methods block, so they must not be called within a runtime.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct StatefulSet {
     pub name: String,
     /// The name in the manifest, to which Kustomize may have added a prefix and a suffix.

@@ -106,7 +106,6 @@ pub struct Revoked {
 
 /// How full the list of revoked names is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RevocationSpace {
     /// The number of names. A long one counts several times.
     pub used: usize,

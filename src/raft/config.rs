@@ -114,7 +114,6 @@ pub const WITNESS: NodeId = NodeId(0);
 /// A part of the configuration that has no field. Programs build whole configurations, so there can be no new one. Each
 /// part is a text in `Config::client_urls`, under an id that no member can have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Extension {
     /// The address of the witness.
     Witness,
@@ -303,7 +302,6 @@ impl Config {
 /// The voters and the learners of a configuration. `N` identifies nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(bound(deserialize = "N: Deserialize<'de>"))]
-#[non_exhaustive]
 pub struct MemberSets<N = NodeId> {
     /// The voters; while joint, those of the new half.
     pub voters: Vec<N>,

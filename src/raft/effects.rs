@@ -165,13 +165,7 @@ pub enum Refusal {
     Stopped,
 }
 
-impl Fault {
-    /// Whether the words of this fault say that the log of the leader contradicts that of this node.
-    #[deprecated(since = "0.3.0", note = "words may change: use `Core::conflicts_with_leader`")]
-    pub fn is_conflict_with_leader(&self) -> bool {
-        matches!(self, Fault::Invariant { what } if what.starts_with("leader ") || what.starts_with("log matching "))
-    }
-}
+impl Fault {}
 
 /// A broken invariant or a failed disk: the node stops (R6, R60).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -184,12 +184,6 @@ impl Core {
         self.election_deadline().map(|_| self.timeout)
     }
 
-    /// The name of [`Core::randomized_election_timeout`] in earlier versions.
-    #[deprecated = "it is called randomized_election_timeout"]
-    pub fn patience(&self) -> Option<Duration> {
-        self.randomized_election_timeout()
-    }
-
     /// Whether this node may campaign. A member without a vote leaves that to the voters, unless only its own log can
     /// win (R14, R123). A node whose log is incomplete does not campaign either: while it installs a snapshot (R87), or
     /// after it has lost entries (R64).

@@ -123,14 +123,6 @@ pub use snapshot::{ChunkToStore, Installation, SnapshotId, SnapshotMeta};
 pub use types::{ClusterId, Index, LogId, NodeId, Role, StorageId, Term, Time, WriteSeq};
 pub use witness_state::{WitnessAnswer, WitnessDefect, WitnessId, WitnessRequest, WitnessSeen, WitnessState};
 
-/// The name of [`EntriesMeta`] in version 0.1.
-#[deprecated = "it is called EntriesMeta"]
-pub type Shape = EntriesMeta;
-
-/// The name of [`PendingPromotion`] in version 0.1.
-#[deprecated = "it is called PendingPromotion"]
-pub type Rising = PendingPromotion;
-
 #[cfg(test)]
 mod election_tests;
 #[cfg(test)]

@@ -34,7 +34,6 @@ const INCARNATION_MIN: u64 = INCARNATION_OF_NOTICE + 1;
 
 /// What the caller knows about this node's log from a source outside the cluster, such as a backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum Candidacy {
     /// Nothing speaks against it.
     Allowed,

@@ -115,7 +115,6 @@ pub enum WitnessAnswer {
 
 /// The highest version that a node has seen in one witness. It must survive a restart (R146).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub struct WitnessSeen {
     /// Where the witness is.
     pub address: String,
@@ -145,7 +144,6 @@ impl WitnessSeen {
 
 /// Why a node does not use a witness that answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum WitnessDefect {
     /// The address leads to another object than the one that the configuration names (R151).
     OtherObject,

@@ -323,7 +323,7 @@ impl Archive {
             }
             _ => Wanted::Newest,
         };
-        let scratch = raftctl_hosts::scratch_directory()?;
+        let scratch = raftctl_cluster::file_failures::scratch_directory()?;
         let mut files = Download::new(scratch.path());
         let fetched = frontend.during("downloading the archive", || reader.fetch(wanted, &mut files));
         let (base, last) = fetched.map_err(|error| {

@@ -20,11 +20,11 @@ use raftctl_inspect::nodes::Nodes;
 use raftctl_inspect::rescue::Sources;
 use raftctl_inspect::stopped_nodes::{Doubt, StoppedError, StoppedNodes, are_of_etcd};
 use raftctl_kv::state_machine::KeyRange;
-use raftctl_node::wall_ms;
 use raftctl_raft::Index;
 use raftctl_storage::layout::external_authority_file;
 use raftctl_storage::restore::ETCD_CLUSTER;
 use raftctl_storage::snapshot_file::label::BackupLabel;
+use raftctl_system::clock::wall_ms;
 use raftctl_transport::identity::Handover;
 
 use crate::Frontend;

@@ -14,9 +14,9 @@ use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::entry::{describe, time_text};
 use raftctl_kv::codec::RECORD_HEADER_BYTES;
 use raftctl_kv::codec::entry::decode_entry;
-use raftctl_node::wall_ms;
 use raftctl_raft::{ClusterId, Config, ENTRY_VERSION_OF_SUCCESSION, Index};
 use raftctl_storage::layout::BackupConfig;
+use raftctl_system::clock::wall_ms;
 use raftctl_transport::identity::{ClientRole, Handover, KeepRequest, LOCAL_ADMIN, Position};
 
 use crate::archives::{folder_address, name_of};
@@ -29,7 +29,6 @@ const WRITES_MAX: usize = 10;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Keeping {
     /// The word that approves this plan. It changes with each write to a folder in `given_up`.
     pub approval: String,
@@ -46,7 +45,6 @@ pub struct Keeping {
 
 /// What an archive has, and the kept cluster lacks.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Loss {
     pub address: String,
     /// The index of its last change.

@@ -19,8 +19,8 @@ use raftctl_kv::state_machine::{
     Entry, KeyRange, LeaseId, LeaseInfo, QueryResponse, RangeQuery, StepResponse, StoreError, StoreQuery, StoreRequest,
     StoreResponse,
 };
-use raftctl_node::wall_ms;
 use raftctl_raft::Index;
+use raftctl_system::clock::wall_ms;
 
 use crate::Frontend;
 use crate::earlier_state::{ChosenState, is_backup_file};

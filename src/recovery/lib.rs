@@ -40,7 +40,6 @@ use raftctl_raft::Index;
 use raftctl_storage::snapshot_file::Loaded;
 use raftctl_storage::snapshot_file::label::BackupLabel;
 
-pub use raftctl_hosts::former_member::give_up_keys;
 pub use raftctl_objects::share_terminal_with_logins;
 
 /// The program that calls this library. It informs the user, and does the work that involves no decision.

@@ -11,8 +11,8 @@ use raftctl_inspect::log::Source;
 use raftctl_inspect::moment::{EarlierState, NodeClock, Search, Target, check_node_clocks, find_state, written_at};
 use raftctl_inspect::stopped_nodes::Doubt;
 use raftctl_kv::api::{Answer, Consistency, NodeFacts, NodeState, NodeStatus, OldestState, Query, RequestBody};
-use raftctl_node::wall_ms;
 use raftctl_raft::{Index, NodeId, Term};
+use raftctl_system::clock::wall_ms;
 use tokio::runtime::Runtime;
 
 use crate::earlier_state::{ChosenState, ProgramUse, moment_failure};

@@ -12,10 +12,10 @@ use raftctl_cluster::spec;
 use raftctl_diagnostic::Failure;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::stopped_nodes::Doubt;
-use raftctl_node::wall_ms;
 use raftctl_raft::Index;
 use raftctl_storage::snapshot_file::Loaded;
 use raftctl_storage::snapshot_file::label::BackupLabel;
+use raftctl_system::clock::wall_ms;
 
 use crate::Frontend;
 

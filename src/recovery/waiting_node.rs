@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use raftctl_cluster::waiting::Waiting;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_node::wall_ms;
 use raftctl_storage::layout::NodeFile;
+use raftctl_system::clock::wall_ms;
 
 /// Time for a waiting node to ask all its peers again.
 const PEERS_TIMEOUT: Duration = Duration::from_secs(60);

@@ -121,7 +121,6 @@ pub trait Environment {
 
 /// What the environment reports to the router.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum Event {
     Link(LinkEvent),
     /// A search has found the node at this address.

@@ -54,7 +54,6 @@ impl EtcdFileError {
 
 /// What a backup of etcd contains.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct EtcdContent {
     pub loaded: Loaded,
     /// Whether clients of etcd needed a password.

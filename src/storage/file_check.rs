@@ -34,7 +34,6 @@ const EVIDENCE_ENDING: &str = ".damaged";
 
 /// The first damage in a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Finding {
     pub part: Part,
     pub file: PathBuf,

@@ -15,7 +15,6 @@ use crate::record::What;
 /// An event at a node. Its fields have the names of nodes, not their ids.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum NodeEvent {
     /// The process has started, and its log ends with `last`. The term of that entry is unknown if the event comes from
     /// a text log that does not name it.

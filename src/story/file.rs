@@ -11,7 +11,6 @@ use crate::{LINE_BYTES_MAX, NODES_MAX, RECORDS_MAX, SCHEMA, STORY_BYTES_MAX};
 
 /// A story whose lines were all checked.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Story {
     pub header: Header,
     pub(crate) lines: Vec<Line>,
@@ -29,7 +28,6 @@ pub(crate) struct Line {
 
 /// Why a text is no story. Lines count from 1.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum StoryFault {
     #[error("its first line is not the header of a story, with the schema {SCHEMA}")]
     NoStory,

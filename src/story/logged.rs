@@ -88,7 +88,6 @@ enum Naming {
 
 /// The records from the logs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Logged {
     pub nodes: Vec<String>,
     /// All records in order. Their times are those of the lines, corrected where clocks differ.

@@ -7,7 +7,6 @@ use crate::record::{Record, What};
 /// The first line of an answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct PartHeader {
     /// The node that answers.
     pub node: String,
@@ -27,7 +26,6 @@ pub struct PartHeader {
 /// A member of the cluster, as the node knows it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct PartMember {
     pub id: u64,
     pub name: String,
@@ -36,7 +34,6 @@ pub struct PartMember {
 
 /// One answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Part {
     pub header: PartHeader,
     /// The records in the order in which the node has written them, without kinds that this version does not know.

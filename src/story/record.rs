@@ -10,7 +10,6 @@ use crate::{LINE_BYTES_MAX, SCHEMA, sentences};
 
 /// The first line of a story.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Header {
     pub schema: String,
     pub title: String,
@@ -60,7 +59,6 @@ impl Header {
 /// One thing that happened.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "StoredRecord")]
-#[non_exhaustive]
 pub struct Record {
     /// Microseconds since the story began.
     #[serde(rename = "t")]
@@ -161,7 +159,6 @@ impl Record {
 /// The content of a record. In JSON, `is` is its kind, and `n` the node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "is", rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum What {
     /// Changes in the state of a node.
     State(State),
@@ -247,7 +244,6 @@ pub enum What {
 
 /// One answer to a question.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Answer {
     pub says: String,
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]

@@ -16,7 +16,6 @@ macro_rules! state {
         /// The known state of a node, or its changes. A record has only what has changed, unless `all` is set.
         #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(default)]
-        #[non_exhaustive]
         pub struct State {
             #[serde(rename = "n")]
             pub node: String,

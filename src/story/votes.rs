@@ -10,7 +10,6 @@ const EVENTS_MAX: usize = 100;
 
 /// The result of one term.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct TermReport {
     pub term: u64,
     /// The leader and the beginning of its leadership; none if no candidate won, or no record names the winner.
@@ -23,7 +22,6 @@ pub struct TermReport {
 
 /// A candidate's request to all other nodes, with their answers.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Ballot {
     pub candidate: String,
     pub term: u64,

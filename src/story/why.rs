@@ -11,7 +11,6 @@ use crate::{Record, What};
 
 /// One change of leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LeaderChange {
     pub at_us: u64,
     pub term: u64,
@@ -29,7 +28,6 @@ pub struct LeaderChange {
 
 /// A record, and its relation to the change.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Step {
     pub link: Link,
     pub record: Record,
@@ -37,7 +35,6 @@ pub struct Step {
 
 /// The relation of a record to a change, in the order of the report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Link {
     Change,
     Because,

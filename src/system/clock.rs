@@ -1,4 +1,4 @@
-//! A clock that never goes back, and goes on while the machine sleeps.
+//! A clock that never goes back, and goes on while the machine sleeps, and the wall clock.
 //!
 //! `Instant` stops during that sleep, on Linux and on macOS. So it is right for timeouts between processes of one
 //! machine, which sleep together, and wrong for whatever another machine gives away meanwhile, such as a lease.
@@ -6,7 +6,7 @@
 use core::time::Duration;
 use std::ops::{Add, Sub};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Instant;
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use rustix::time::clock_gettime;
 
@@ -67,6 +67,11 @@ fn never_earlier(time: Duration) -> Duration {
     static LATEST_NS: AtomicU64 = AtomicU64::new(0);
     let now_ns = u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
     Duration::from_nanos(LATEST_NS.fetch_max(now_ns, Ordering::Relaxed).max(now_ns))
+}
+
+/// Milliseconds since 1970 by the wall clock, which can go back; 0 when it stands before that.
+pub fn wall_ms() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use raftctl_kv::api::connections::COMPARE_CLOCKS;
+use raftctl_net::crypto_provider;
 use raftctl_raft::ClusterId;
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::pki_types::{CertificateDer, UnixTime};
@@ -15,7 +16,6 @@ use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
 
 use crate::company_verifier::CompanyVerifier;
-use crate::endpoint::crypto_provider;
 use crate::identity::{CertificateFacts, Identity, OtherCas, Subject, name_in};
 use crate::validity::with_readable_times;
 

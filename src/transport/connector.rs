@@ -21,6 +21,7 @@ use quinn::{Connection, ConnectionError};
 use raftctl_kv::api::connections::is_about_time;
 use raftctl_kv::codec::contacts::Contact;
 use raftctl_kv::codec::frame::{ConnectionKind, append_frame};
+use raftctl_net::host_names::addresses_of;
 use raftctl_raft::{NodeId, StorageId};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
@@ -31,7 +32,6 @@ use crate::close::{
 use crate::contacts::{Known, exchange};
 use crate::endpoint::node_of;
 use crate::greeting::{hello_to, judge_hello};
-use crate::host_names::addresses_of;
 use crate::identity::{Subject, node_server_name};
 use crate::peer::{Link, PeerSlot};
 use crate::probe;

@@ -17,11 +17,12 @@ use quinn::{
     ServerConfig, TokioRuntime, TransportConfig, VarInt,
 };
 use quinn_proto::RandomConnectionIdGenerator;
+use raftctl_net::crypto_provider;
+use rustls::SupportedProtocolVersion;
 use rustls::client::danger::ServerCertVerifier;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::CertificateDer;
 use rustls::version::{TLS12, TLS13};
-use rustls::{CipherSuite, SupportedProtocolVersion};
 
 use crate::client_verifier::{Callers, ClientVerifier};
 use crate::congestion::LossTolerance;
@@ -384,16 +385,6 @@ pub(crate) fn accepting(
     Ok(tls)
 }
 
-/// AES with 128 bits comes first: QUIC itself begins with it, and it takes less time than 256 bits for each datagram.
-pub fn crypto_provider() -> Arc<CryptoProvider> {
-    #[expect(deprecated, reason = "ring has no post-quantum algorithms, but `deny.toml` says why it stays")]
-    let mut provider = rustls::crypto::ring::default_provider();
-    provider.cipher_suites.sort_by_key(|suite| suite.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);
-    // rustls prefers P-384, which makes a handshake five times as expensive.
-    provider.kx_groups.sort_by_key(|group| group.name() == rustls::NamedGroup::secp384r1);
-    Arc::new(provider)
-}
-
 /// A server of rustls insists on P-384 if it has that group. That costs most clients another round trip, and hides the
 /// protocol in their first hello, by which `foreign_nodes` knows a peer.
 pub fn server_provider() -> Arc<CryptoProvider> {
@@ -431,7 +422,7 @@ mod tests {
 
     #[test]
     fn a_handshake_begins_with_the_cheapest_key_exchange() {
-        assert_eq!(super::crypto_provider().kx_groups[0].name(), rustls::NamedGroup::X25519);
+        assert_eq!(raftctl_net::crypto_provider().kx_groups[0].name(), rustls::NamedGroup::X25519);
         let accepted: Vec<_> = super::server_provider().kx_groups.iter().map(|group| group.name()).collect();
         assert_eq!(accepted, [rustls::NamedGroup::X25519, rustls::NamedGroup::secp256r1]);
     }

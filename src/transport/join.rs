@@ -250,7 +250,7 @@ struct AuthorityVerifier {
 
 impl AuthorityVerifier {
     fn new(hash: [u8; 32]) -> AuthorityVerifier {
-        AuthorityVerifier { hash, provider: crate::crypto_provider() }
+        AuthorityVerifier { hash, provider: raftctl_net::crypto_provider() }
     }
 }
 

@@ -6,13 +6,13 @@
 
 use std::sync::Arc;
 
+use raftctl_net::crypto_provider;
 use raftctl_raft::ClusterId;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
 
-use crate::endpoint::crypto_provider;
 use crate::identity::{CertificateFacts, Identity, any_server_name, name_in};
 
 #[derive(Debug)]

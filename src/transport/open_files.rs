@@ -14,7 +14,6 @@ pub const RESERVED: u64 = 64;
 
 /// How many descriptors this process has and may have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct OpenFiles {
     pub open: u64,
     pub limit: u64,

@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use raftctl_net::crypto_provider;
 use raftctl_raft::ClusterId;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
@@ -13,7 +14,6 @@ use rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
 use tokio::time::Instant;
 
 use crate::dialer::resolve;
-use crate::endpoint::crypto_provider;
 use crate::identity::name_in;
 use crate::join::connect;
 

@@ -17,7 +17,6 @@ use crate::budget::{Account, Grant};
 
 /// Why a write has no memory for its answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum NoAnswerMemory {
     /// The write may wait for it.
     NotYet,

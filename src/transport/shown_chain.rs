@@ -6,11 +6,12 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
+use raftctl_net::crypto_provider;
 use rustls::pki_types::CertificateDer;
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::{CertifiedKey, SigningKey};
 
-use crate::endpoint::{JOIN_ALPN, crypto_provider};
+use crate::endpoint::JOIN_ALPN;
 use crate::identity::{CertificateFacts, Identity, expiry_of, signer_among};
 use crate::trust::Chain;
 

@@ -42,7 +42,6 @@ const PROXY_REFUSED: &str = "it sends a PROXY header; turn off the PROXY protoco
 
 /// Where a node gets its TCP connections.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum TcpPort {
     /// The node listens itself.
     Own,

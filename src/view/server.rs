@@ -39,7 +39,6 @@ const REQUEST_TIME_MAX: Duration = Duration::from_secs(if cfg!(test) { 1 } else 
 const ACCEPT_RETRY_AFTER: Duration = Duration::from_millis(100);
 
 /// What a server shows.
-#[non_exhaustive]
 pub enum Content {
     Stories(Box<StoryStore>),
     Laboratory(ServedLaboratory),

@@ -55,7 +55,6 @@ pub struct WitnessError {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Cause {
     #[error("does not answer: {0}")]
     Unreachable(String),

@@ -24,7 +24,6 @@ const SLOW_RACES_MAX: usize = 2;
 
 /// What a test of a store that can be trusted has seen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct WitnessTest {
     pub races: usize,
     /// Median time from the start of a race until all writers had their answers.

@@ -4,8 +4,8 @@
 //!
 //! `tests/consensus/rules.rs` shows that broken rules are found in such worlds.
 
-use raftctl::raft::{Rule, Rules};
-use raftctl::sim::explore::{Bounds, ChangeKind, Mishap, Verdict, explore};
+use raftctl_raft::{Rule, Rules};
+use raftctl_simulator::sim::explore::{Bounds, ChangeKind, Mishap, Verdict, explore};
 
 /// One leader may follow another.
 const SUCCESSION: Bounds = Bounds { campaigns: 2, ..Bounds::calm() };

@@ -1,9 +1,9 @@
 //! Followers whose disks lose synced data at random. As long as a majority still has the data, no committed entry is
 //! lost, no invariant breaks, and in the end every node has all entries again (R120).
 
-use raftctl::raft::{Rule, Rules};
-use raftctl::sim::rng::SeededRng;
-use raftctl::sim::script::run;
+use raftctl_raft::{Rule, Rules};
+use raftctl_simulator::sim::rng::SeededRng;
+use raftctl_simulator::sim::script::run;
 
 use super::cores::on_all_cores;
 

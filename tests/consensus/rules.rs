@@ -11,11 +11,6 @@ use std::panic::catch_unwind;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use raftctl::raft::{Rule, Rules};
-use raftctl::sim::explore::{Bounds, ChangeKind, Mishap, Verdict, explore};
-use raftctl::sim::script::{CommandFault, ScriptFault, run};
-use raftctl::sim::{RunOptions, run_seed};
-
 mod disks;
 mod leases;
 
@@ -34,6 +29,10 @@ enum Hunt {
 }
 
 use Hunt::{Cores, Disk, Explore, Script};
+use raftctl_raft::{Rule, Rules};
+use raftctl_simulator::sim::explore::{Bounds, ChangeKind, Mishap, Verdict, explore};
+use raftctl_simulator::sim::script::{CommandFault, ScriptFault, run};
+use raftctl_simulator::sim::{RunOptions, run_seed};
 
 /// Simulated time with faults in each world of the swarm.
 const SPAN: Duration = Duration::from_secs(20);

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-use raftctl::raft::Rules;
-use raftctl::sim::script::{Piece, Script, run};
+use raftctl_raft::Rules;
+use raftctl_simulator::sim::script::{Piece, Script, run};
 
 /// Files that define ids, in lines like `- **R47** …`: rules and invariants, then stories and scenarios.
 const CATALOGUE: [&str; 2] = ["src/raft/rules.md", "tests/scripts/README.md"];

@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use std::process::Command;
 use std::time::Duration;
 
-use raftctl::raft::{Rule, Rules};
-use raftctl::sim::shrink::shrink;
-use raftctl::sim::{FAULTS, Fault, Plan, Report, RunOptions, run_plan, run_seed};
+use raftctl_raft::{Rule, Rules};
+use raftctl_simulator::sim::shrink::shrink;
+use raftctl_simulator::sim::{FAULTS, Fault, Plan, Report, RunOptions, run_plan, run_seed};
 use serde_json::Value;
 
 /// Number of worlds to run, each as long as in `raftctl sim swarm`, and the first seed. `.ci/run` sets both, and derives

@@ -16,9 +16,9 @@ use raftctl_cluster::work_error::WorkError;
 use raftctl_cluster::{applied, process, stop};
 use raftctl_diagnostic::Failure;
 use raftctl_inspect::stored_state;
-use raftctl_node::wall_ms;
 use raftctl_recovery::replacer::Verdict;
 use raftctl_storage::layout::BackupConfig;
+use raftctl_system::clock::wall_ms;
 
 use super::disks::{addresses, read_record};
 use super::failures::creation_failure;
@@ -146,14 +146,7 @@ impl LocalBackend<'_> {
         // A member on another machine has no directory here.
         let mut nodes = local::nodes_with_removed(self.cluster)?;
         nodes.retain(|node| routes.iter().any(|route| route.node == node.name));
-        nodes.iter().try_for_each(|node| {
-            Ok(stop::retire(
-                node,
-                purge,
-                |dir| raftctl_hosts::former_member::give_up_keys(dir, true),
-                &self.on_progress(),
-            )?)
-        })
+        nodes.iter().try_for_each(|node| Ok(stop::retire(node, purge, &self.on_progress())?))
     }
 
     /// Records the options that override the cluster file.

@@ -87,7 +87,6 @@ pub(super) fn port_failure(description: &Description, error: PortError) -> Failu
         PortError::Shared { one, address, .. } => Failure::new(Code::AddressTaken, what)
             .cause(format!("see {}; nothing was changed", place(description, &format!("nodes.{one}"))))
             .fix(shared_port_advice(address)),
-        _ => Failure::new(Code::AddressTaken, what),
     }
 }
 

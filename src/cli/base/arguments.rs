@@ -348,7 +348,7 @@ pub fn endpoint(text: &str) -> Result<String, String> {
 
 /// Whether only this machine can reach these addresses, each `host:port`.
 pub fn are_on_one_machine(addresses: &[String]) -> bool {
-    addresses.iter().all(|address| raftctl_transport::host_names::is_loopback(host_of(address)))
+    addresses.iter().all(|address| raftctl_net::host_names::is_loopback(host_of(address)))
 }
 
 /// `endpoint` for the address of a node, to which other machines connect.

@@ -9,7 +9,6 @@ use raftctl_kv::codec::text::json::in_one_line;
 use serde::Serialize;
 
 /// A command in advice, for scripts.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct AdvisedCommand {
     pub line: String,
@@ -17,7 +16,6 @@ pub struct AdvisedCommand {
 }
 
 /// What a script may do with a command. The first kind that applies counts.
-#[non_exhaustive]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CommandKind {

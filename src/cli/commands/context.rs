@@ -163,7 +163,7 @@ fn add(context: &Context, name: &str, force: bool) -> Result<(), Failure> {
 }
 
 fn identity_from_stdin() -> Result<TemporaryDirectory, Failure> {
-    let directory = raftctl_hosts::scratch_directory()?;
+    let directory = raftctl_cluster::file_failures::scratch_directory()?;
     identity_secret::unpack(std::io::stdin().lock(), directory.path())?;
     Ok(directory)
 }

@@ -6,6 +6,7 @@ use std::cell::RefCell;
 use std::path::PathBuf;
 
 use raftctl_cluster::atomic_file::TemporaryDirectory;
+use raftctl_cluster::file_failures::scratch_directory;
 use raftctl_cluster::local::LocalCluster;
 use raftctl_cluster::plan::finding::Refusal;
 use raftctl_cluster::plan::site::Site;
@@ -14,10 +15,9 @@ use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_hosts::fleet::Fleet;
 use raftctl_hosts::protocol::{Request, Signed};
-use raftctl_hosts::scratch_directory;
 use raftctl_hosts::tunnel::{Gateway, SavedHost};
+use raftctl_net::host_names::on_own_machine;
 use raftctl_raft::ClusterId;
-use raftctl_transport::host_names::on_own_machine;
 use raftctl_transport::identity::{ClientRole, Identity, SigningRequest, Subject, is_client_name};
 use raftctl_transport::tunnel::is_set as has_tunnel;
 

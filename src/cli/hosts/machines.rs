@@ -10,7 +10,7 @@ use raftctl_backends::hosts::{HostBackend, HostEvent, Hosts, Options, SavedClust
 use raftctl_backends::{Event, Terminal};
 use raftctl_cluster::atomic_file::TemporaryDirectory;
 use raftctl_cluster::drive::{self, Driver, Halt, Round};
-use raftctl_cluster::file_failures::unwritable;
+use raftctl_cluster::file_failures::{scratch_directory, unwritable};
 use raftctl_cluster::local::LocalCluster;
 use raftctl_cluster::operator::Operator;
 use raftctl_cluster::plan::action::Action;
@@ -22,7 +22,6 @@ use raftctl_cluster::spec::NodeConfig;
 use raftctl_diagnostic::Failure;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_hosts::fleet::{Fleet, LOCK_TIMEOUT, Locking};
-use raftctl_hosts::scratch_directory;
 use raftctl_hosts::transport::OverSsh;
 use raftctl_kv::api::problems::Severity;
 use raftctl_recovery::Frontend;

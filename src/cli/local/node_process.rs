@@ -81,7 +81,6 @@ pub fn options(context: &Context, dir: PathBuf, supervision: Supervision, speaks
         speaks,
         program: context.program.clone(),
         make_process: program_process,
-        start_archiver: raftctl_archive::service::start,
         secret: None,
         shared_port: None,
     })
@@ -91,7 +90,7 @@ pub fn options(context: &Context, dir: PathBuf, supervision: Supervision, speaks
 pub fn run_with(context: &Context, options: &NodeOptions) -> Result<Exit, NodeError> {
     // The node may have got no answer at its removal, or have run an older version then.
     if layout::is_removed(&options.dir)
-        && let Err(error) = raftctl_hosts::former_member::give_up_keys(&options.dir, false)
+        && let Err(error) = raftctl_cluster::former_member::give_up_keys(&options.dir, false)
     {
         context.printer.warning(format_args!("cannot delete the keys of this removed node: {error}"));
     }

@@ -14,9 +14,9 @@ use raftctl_diagnostic::advice::{raftctl, same_command};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::log::Source as LogSource;
 use raftctl_kv::codec::Settings;
-use raftctl_node::wall_ms;
 use raftctl_raft::Index;
 use raftctl_storage::layout;
+use raftctl_system::clock::wall_ms;
 use raftctl_transport::identity::Declarations;
 
 use crate::base::files::{create_directory, create_home, refuse_used};

@@ -11,8 +11,8 @@ use std::path::Path;
 
 use raftctl_cluster::spec::{self, NodeConfig, NodeSpec, OF_NODE, Source, Spec};
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_net::host_names::is_loopback;
 use raftctl_storage::layout::{BackupConfig, EtcdAddress, NodeFile, ProgramCommand, StorageSection};
-use raftctl_transport::host_names::is_loopback;
 use serde::Serialize;
 
 use crate::base::arguments::{self, Environment};

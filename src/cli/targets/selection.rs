@@ -544,7 +544,7 @@ fn endpoints(context: &Context, cluster: &LocalCluster) -> Result<Vec<Endpoint>,
     for (node, seen) in node_states(cluster)? {
         match seen.map(|seen| seen.file) {
             Some(Ok(file)) => {
-                raftctl_transport::host_names::note_own_node(&file.advertise, &file.listen);
+                raftctl_net::host_names::note_own_node(&file.advertise, &file.listen);
                 endpoints.push(Endpoint { name: Some(node.name), id: Some(file.id.0), address: file.advertise });
             }
             Some(Err(error)) => {

@@ -11,7 +11,6 @@ use super::Answers;
 
 /// What the archive can restore. Times are in RFC 3339, UTC, and null unless a leader has seen the archive in the last
 /// minute.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct BackupView {
     pub address: String,

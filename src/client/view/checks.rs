@@ -9,7 +9,6 @@ use serde::Serialize;
 use super::Answers;
 
 /// When a member last passed each check, and what it has repaired. Times are by its clock, in RFC 3339, UTC.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct ChecksView {
     pub memory_passed: Option<String>,

@@ -25,7 +25,6 @@ struct Document<'a, P> {
 
 impl ClusterReport {
     /// The document with another value for `problems`. The command line adds their commands, which only it knows.
-    #[doc(hidden)]
     pub fn with_problems<P: Serialize>(&self, problems: P) -> impl Serialize {
         Document { report: self, problems }
     }

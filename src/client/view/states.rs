@@ -9,7 +9,6 @@ const ISOLATED: &str = "isolated";
 
 /// A fault that a user has injected into a member on purpose.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum MemberFault {
     Paused,
     /// Some or all of its links are cut.

@@ -12,7 +12,6 @@ use serde::Serialize;
 use super::{Answers, ClusterView};
 
 /// `witness` in the JSON document `raftctl.status/v1`.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct WitnessView {
     pub address: String,

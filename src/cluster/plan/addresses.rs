@@ -5,7 +5,7 @@
 
 use core::net::{IpAddr, SocketAddr};
 
-use raftctl_transport::host_names::is_loopback;
+use raftctl_net::host_names::is_loopback;
 use raftctl_transport::identity::host_of;
 
 use super::differences::{Cost, Difference};

@@ -84,7 +84,6 @@ pub enum Step {
 
 /// A consequence of the steps that the user must confirm.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Risk {
     Remove(String),
     Replace {

@@ -17,7 +17,6 @@ const CLUSTER_DIGITS: usize = 8;
 /// What the volume of a pod has.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Volume {
     Empty,
     /// A cluster that works, or that is being created. `source` is the id of the cluster whose data it began with.
@@ -53,7 +52,6 @@ pub struct Survivor {
 pub type PodVolume = (String, Option<Volume>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Plan {
     pub pod: String,
     pub survivor: Survivor,
@@ -95,7 +93,6 @@ impl Survivor {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum NoPlan {
     ClusterWorks,
     MajoritySurvives,

@@ -95,7 +95,6 @@ pub enum RestorePolicy {
 
 /// One value of a cluster file, whether set or default.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct KnownValue {
     /// `raft.election_timeout`, `nodes.n1.listen`
     pub key: String,

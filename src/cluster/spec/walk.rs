@@ -9,9 +9,9 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 use raftctl_kv::codec::settings::{Settings, parse_drift_ppm, parse_duration, parse_size};
+use raftctl_net::host_names::is_loopback;
 use raftctl_objects::place::{Place, is_in_cloud};
 use raftctl_storage::layout::{BackupConfig, EtcdAddressError, ProgramCommand};
-use raftctl_transport::host_names::is_loopback;
 use raftctl_witness::{WitnessAddress, WitnessAddressError};
 use serde_yaml::{Mapping, Value};
 

@@ -388,7 +388,6 @@ pub(super) fn unlink(cluster: &str, directory: &Path) -> Result<(), Failure> {
 }
 
 /// The units of this machine that run nodes.
-#[non_exhaustive]
 pub struct NodeUnits(Vec<units::Unit>);
 
 impl NodeUnits {

@@ -14,6 +14,7 @@ use raftctl_archive::notes::mark_deleted;
 use raftctl_archive::rules::ArchiveError;
 use raftctl_archive::rules::lineage::FolderFacts;
 use raftctl_cluster::atomic_file::write_public;
+use raftctl_cluster::former_member::give_up_keys;
 use raftctl_cluster::joined;
 use raftctl_cluster::local::LocalNode;
 use raftctl_cluster::node_log;
@@ -33,7 +34,6 @@ use super::trust;
 use super::users::{SERVICE_USER, home_of};
 use super::wire::{failed, failed_at, output_of};
 use crate::backup::archive_failure;
-use crate::former_member::give_up_keys;
 use crate::old_witness;
 use crate::protocol::Refusal;
 use crate::protocol::{Examined, Signed, StoreTrial};
@@ -383,7 +383,7 @@ fn configure(directory: PathBuf, config: &NodeConfig, peers: BTreeMap<String, St
 }
 
 fn with_store<T>(store: &StoreTrial, work: impl FnOnce(&Access) -> Result<T, ArchiveError>) -> Result<T, Refusal> {
-    let scratch = crate::scratch_directory()?;
+    let scratch = raftctl_cluster::file_failures::scratch_directory()?;
     store.secrets.save(scratch.path()).map_err(archive_failure)?;
     Ok(Access::of(&store.config, Some(scratch.path())).and_then(|access| work(&access)).map_err(archive_failure)?)
 }

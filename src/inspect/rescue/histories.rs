@@ -14,7 +14,6 @@ use super::overlap::{has_newest_put, is_foreign, predates};
 
 /// Sources that can be rescued together.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct History {
     pub paths: Vec<PathBuf>,
     /// The last entry in its logs.

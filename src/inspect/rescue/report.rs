@@ -13,7 +13,6 @@ pub(super) const LISTED_MAX: usize = 10_000;
 
 /// `raftctl.rescue/v1`
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Report {
     pub verdict: Verdict,
     /// Why the verdict is not `complete`, the gravest first.
@@ -63,7 +62,6 @@ pub struct Report {
 /// Whether the result has every write that etcd acknowledged.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Verdict {
     Complete,
     #[default]
@@ -72,7 +70,6 @@ pub enum Verdict {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Reason {
     pub kind: ReasonKind,
     pub says: String,
@@ -80,7 +77,6 @@ pub struct Reason {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum ReasonKind {
     /// Passwords are lost.
     NoPassword,
@@ -112,14 +108,12 @@ pub enum ReasonKind {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Unused {
     pub path: String,
     pub reason: String,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Keys {
     /// Number of all keys, even if not all are listed.
     pub count: u64,
@@ -128,7 +122,6 @@ pub struct Keys {
 
 /// A result that comes from single pages of broken databases.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct PagesReport {
     /// Revisions whose changes are on no page, or only in part.
     pub missing_revisions: Vec<Span>,
@@ -149,14 +142,12 @@ pub struct PagesReport {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Span {
     pub first: u64,
     pub last: u64,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct DoubtfulKey {
     pub key: String,
     /// The revision that has changed it last, as far as that is known.
@@ -164,7 +155,6 @@ pub struct DoubtfulKey {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct MemberReport {
     pub path: String,
     /// The last entry that its database has applied; null if it cannot be read.
@@ -175,14 +165,12 @@ pub struct MemberReport {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Missing {
     pub first: u64,
     pub last: u64,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Listed {
     /// Number of all entries, even if not all are listed.
     pub count: u64,
@@ -190,7 +178,6 @@ pub struct Listed {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct ListedEntry {
     pub index: u64,
     pub term: u64,

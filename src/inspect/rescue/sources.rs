@@ -16,7 +16,6 @@ const DIRECTORIES_MAX: usize = 10_000;
 const ARCHIVES: [&str; 8] = ["tar", "tgz", "gz", "zip", "zst", "xz", "bz2", "7z"];
 
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Sources {
     pub members: Vec<Source>,
     pub unused: Vec<Unused>,

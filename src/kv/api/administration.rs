@@ -51,7 +51,6 @@ pub struct CertifyRequest {
 }
 
 /// A request for other settings of the whole cluster. The leader answers it like a change of members.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SettingsChange {
     /// All settings, including those that stay the same.

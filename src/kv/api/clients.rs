@@ -30,7 +30,6 @@ pub(super) const REPLACED_KEPT_S: u64 = 3 * REFRESH_S;
 
 /// The certificate of a client. Times count from 1970.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct KnownClient {
     pub name: String,
     pub role: String,
@@ -69,7 +68,6 @@ pub struct KnownClient {
 
 /// A certificate of the company's CA, with enough to find the one that has signed it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ChainLink {
     pub subject: String,
     pub issuer: String,
@@ -82,7 +80,6 @@ pub struct ChainLink {
 
 /// The certificates that clients may still depend on, in the order of their expiry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct KnownClients {
     pub certificates: Vec<KnownClient>,
     /// The hosts in the certificate of each member, by its id. Clients know the cluster by them, so a successor needs them.
@@ -102,7 +99,6 @@ pub const QUOTA_REASON: &str = "quota exceeded: ";
 /// The requests of one client to one node, since that node started.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct ClientLoad {
     pub name: String,
     /// Includes the writes.
@@ -123,7 +119,6 @@ pub struct ClientLoad {
 
 /// How much of its quota a client uses, as the leader has measured it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct QuotaUse {
     pub name: String,
     pub stored_bytes: u64,
@@ -138,7 +133,6 @@ impl QuotaUse {
 
 /// A node's answer about its clients.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ClientReport {
     /// Without revoked certificates, and without those of a CA that is no longer trusted.
     pub certificates: Vec<KnownClient>,

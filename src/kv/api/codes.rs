@@ -18,7 +18,6 @@ pub const NO_PROGRAM: &str = "this node runs no program; `program` in the cluste
 
 /// Why a node is unavailable, as far as clients act on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Unavailability {
     /// There is not enough memory. Clients do not retry, because that may last until users delete keys.
     Memory,

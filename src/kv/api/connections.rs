@@ -81,7 +81,6 @@ impl DialError {
 
 /// Why a certificate is refused, as far as clients act on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum CertificateProblem {
     /// It has expired by the clock of this machine.
     Expired,

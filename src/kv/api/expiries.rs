@@ -28,7 +28,6 @@ const NODE_RENEWAL_S: i64 = 30 * DAY_S;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum ExpiryKind {
     Node,
     /// The CA that signs.
@@ -52,7 +51,6 @@ pub enum ExpiryKind {
 /// What replaces a certificate before it expires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Renewal {
     /// raftctl does, on a schedule.
     Automatic,
@@ -65,7 +63,6 @@ pub enum Renewal {
 
 /// One certificate. Times are in seconds since 1970.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Expiry {
     pub kind: ExpiryKind,
     pub name: String,

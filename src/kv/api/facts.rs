@@ -8,7 +8,6 @@ use super::judgement::MemberHealth;
 use super::problems::Problem;
 
 /// Comes with every status. Empty from nodes that are too old to send it.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeFacts {
     /// Problems of this node or of another member that are not visible in its status. `status` shows them unchanged,
@@ -57,7 +56,6 @@ pub struct NodeFacts {
 }
 
 /// When a node last passed each check, in milliseconds since 1970, and what it has repaired.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CheckFacts {
     pub memory_passed_ms: Option<u64>,
@@ -76,7 +74,6 @@ pub struct CheckFacts {
 }
 
 /// A state that can be found in the logs of a node, like every later one.
-#[non_exhaustive]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct OldestState {
     /// The last entry of this state.
@@ -92,7 +89,6 @@ impl OldestState {
 }
 
 /// The archive of the continuous backup. Only the leader knows its times, which are in milliseconds since 1970.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ArchiveFacts {
     pub address: String,
@@ -109,7 +105,6 @@ pub struct ArchiveFacts {
 }
 
 /// The witness as one node has seen it.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct WitnessFacts {
     pub address: String,
@@ -155,7 +150,6 @@ impl WitnessFacts {
 }
 
 /// How far a copy of the user's program has come since the start of its node.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProgramFacts {
     /// Whether the process has yet to start, or to load its state.

@@ -14,7 +14,6 @@ pub const FAULT_DELAY_MAX: Duration = Duration::from_secs(2);
 pub const FAULT_TIME_MAX: Duration = Duration::from_secs(600);
 
 /// The injected faults of a node. A fault whose field is zero is absent.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct InjectedFaults {
     /// The links that are slow or lossy.
@@ -63,7 +62,6 @@ impl InjectedFaults {
 }
 
 /// Replaces all injected faults of a node. Only nodes that `cluster up` has started obey this request.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FaultRequest {
     pub faults: InjectedFaults,

@@ -6,7 +6,6 @@
 ///
 /// The answer is an `Answer::SnapshotPart` with at most `SNAPSHOT_PART_BYTES_MAX` bytes, and with fewer than `length`
 /// only at the end of the file.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FilePart {
     pub name: String,

@@ -18,7 +18,6 @@ use super::{HEARD_TIMEOUTS, NodeFacts, NodeStatus, ProblemKind};
 const LAG_MAX: u64 = 1_000;
 
 /// The health of a member from the leader's view: whether commits could depend on it if others were gone.
-#[non_exhaustive]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum MemberHealth {
@@ -50,7 +49,6 @@ pub struct Known {
 }
 
 /// The abilities of a cluster now.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Judgement {
     /// Whether the cluster takes writes; none if no node that answers knows it.
@@ -80,7 +78,6 @@ pub struct Judgement {
 }
 
 /// A voter with its health.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Voter {
     #[serde(serialize_with = "as_text")]

@@ -5,7 +5,6 @@ use raftctl_diagnostic::Code;
 use super::problems::Problem;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ProblemKind {
     CertificateRefused,
     ClockSkew,

@@ -8,7 +8,6 @@ use super::{DAMAGE_REASON, MEMORY_REASON, NO_PROGRAM, Refused};
 
 /// Why a node has refused a request. The numbers are part of the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Reason {
     Memory = 1,
     NoProgram = 2,

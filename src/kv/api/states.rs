@@ -5,7 +5,6 @@ use super::{MemberStatus, NodeStatus};
 
 /// What a node is at present.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum NodeState {
     Leader,
     Follower,
@@ -41,7 +40,6 @@ impl NodeState {
 
 /// Whether a member votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum MemberKind {
     Voter,
     Learner,

@@ -11,7 +11,6 @@ pub struct StoryPlace {
 
 /// Asks a node for its records after a place. The node answers at once if it has some, otherwise with the next record,
 /// or without one when `wait` is over.
-#[non_exhaustive]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct StoryRequest {
     /// The last record that the client has read. If it comes from an earlier process, the node begins with its first

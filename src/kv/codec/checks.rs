@@ -18,7 +18,6 @@ pub fn is_recent_repair(at_ms: u64, now_ms: u64) -> bool {
 
 /// What a node tells its peers about its state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct CheckReport {
     /// The version of raftctl. Only reports of the same version are compared.
     pub version: String,
@@ -34,7 +33,6 @@ pub struct CheckReport {
 
 /// The digest of a state after one entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Checkpoint {
     pub index: Index,
     /// The checksum of that entry, which depends on the whole log before it.
@@ -69,7 +67,6 @@ message! {
 /// The results of checks that must survive a restart.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct CheckRecord {
     /// An index at which a majority of the voters had the state of this node.
     pub agreed_to: Index,
@@ -87,7 +84,6 @@ pub struct CheckRecord {
 
 /// Snapshots that end after the entry `after`, up to the entry `upto`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct DistrustedRange {
     pub after: Index,
     /// The highest possible index until the state is repaired.
@@ -97,7 +93,6 @@ pub struct DistrustedRange {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct RecordedRepair {
     /// When it began, in milliseconds since 1970.
     pub wall_ms: u64,

@@ -44,7 +44,6 @@ pub struct Contact {
 
 /// Why a leader hands over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Slowness {
     pub part: SlowPart,
     pub own_ms: u64,
@@ -53,7 +52,6 @@ pub struct Slowness {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum SlowPart {
     Disk,
     Link,

@@ -28,7 +28,6 @@ const SEARCH_ROUNDS_MAX: usize = 16;
 
 /// A record whose checksum is right.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Record<'a> {
     Owner {
         node: u64,
@@ -54,7 +53,6 @@ pub enum Record<'a> {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LoggedEntry<'a> {
     pub index: u64,
     pub term: u64,
@@ -65,7 +63,6 @@ pub struct LoggedEntry<'a> {
 
 /// What a reader finds next in a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Piece<'a> {
     Record {
         at: usize,

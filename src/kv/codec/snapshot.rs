@@ -31,7 +31,6 @@
 //! written. `storage` adds compression, checksums and files.
 
 pub mod overview;
-#[doc(hidden)]
 pub mod samples;
 
 use core::mem;
@@ -104,7 +103,6 @@ pub type Image = StateMachine;
 
 /// Approximate memory for the state in an image. Its beginning does not say which keys have a lease.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct ImageMemory {
     /// If no key has a lease.
     pub bytes_min: u64,

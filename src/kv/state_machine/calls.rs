@@ -18,7 +18,6 @@ pub fn seed_of_call(index: u64, term: u64) -> u64 {
 
 /// The answer of a program to a call or a read.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ProgramAnswer {
     /// The answer, in JSON.
     Done(Vec<u8>),
@@ -30,7 +29,6 @@ pub enum ProgramAnswer {
 
 /// A leader's decision about the copies of the program. Each node follows it from the entry on that holds it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ProgramDecision {
     /// All copies skip the call in the entry with this index.
     Skip { call: u64, because: String },
@@ -42,7 +40,6 @@ pub enum ProgramDecision {
 
 /// The state of a program after one log entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ProgramState {
     /// The state as the program has saved it, in pieces of any size.
     pub saved: Vec<Bytes>,

@@ -35,7 +35,6 @@ pub struct EtcdRevisions {
 
 /// Entries whose revisions grow as their indexes do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RevisionRun {
     /// Index and revision of the first entry.
     pub index: u64,
@@ -46,7 +45,6 @@ pub struct RevisionRun {
 
 /// The revisions of a key that programs written for etcd see.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct KeyRevisions {
     pub created: u64,
     pub modified: u64,
@@ -55,7 +53,6 @@ pub struct KeyRevisions {
 /// The revisions of a changed key, after and before the change. They are zero where there is no key, except that a
 /// deletion has a revision, too.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ChangeRevisions {
     pub current: KeyRevisions,
     pub previous: KeyRevisions,

@@ -135,7 +135,6 @@ impl Change {
     }
 
     /// Size of the keys and values before and after the change, with the overhead, in bytes.
-    #[doc(hidden)]
     pub fn bytes(&self) -> u64 {
         self.held_bytes() + self.current.as_ref().map_or(0, Entry::content_bytes)
     }
@@ -283,14 +282,12 @@ impl History {
     }
 
     /// Bytes of a large newest revision beyond the limit. The next change frees them.
-    #[doc(hidden)]
     pub fn excess_bytes(&self) -> u64 {
         if self.is_compacted_by_clients { 0 } else { self.held_bytes.saturating_sub(self.limits.bytes_max) }
     }
 
     /// Whether a history that clients compact can only shrink after another change: a compaction needs a new revision,
     /// and each entry drops only some of the compacted changes.
-    #[doc(hidden)]
     pub fn awaits_change(&self) -> bool {
         let is_compacted = self.newest_revision().is_some_and(|newest| newest <= self.forgotten_to() + 1);
         let is_dropping = self.oldest_revision().is_some_and(|oldest| oldest <= self.dropping_to);
@@ -355,7 +352,6 @@ impl History {
         self.changes.newest()
     }
 
-    #[doc(hidden)]
     pub fn newest_revision(&self) -> Option<u64> {
         self.newest().map(|change| change.revision)
     }

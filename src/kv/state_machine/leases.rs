@@ -33,7 +33,6 @@ pub struct Lease {
 
 /// A lease that was granted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct GrantedLease {
     /// The time to live that was granted.
     pub ttl_ms: u64,
@@ -270,7 +269,6 @@ pub enum LeasesError {
 
 /// Why restored leases with ids do not belong to a map.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum LeaseTableError {
     #[error("lease number {number} does not come after the one before it, or has no duration")]
     Order { number: u64 },

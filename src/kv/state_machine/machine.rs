@@ -54,7 +54,6 @@ pub struct WriteRef<'a> {
 
 /// A request as the log carries it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct StoreWrite {
     pub request: StoreRequest,
     /// As in `WriteRef`.
@@ -241,7 +240,6 @@ impl StateMachine {
     }
 
     /// Whether a tick with this time stamp ends a lease that has more keys than `keys_max`.
-    #[doc(hidden)]
     pub fn tick_ends_more_keys_than(&self, elapsed_ms: u64, keys_max: usize) -> bool {
         self.map.has_overdue_lease_with_more_keys_than(self.log_time_ms.saturating_add(elapsed_ms), keys_max)
     }
@@ -281,7 +279,6 @@ impl StateMachine {
 
     /// Ends overdue leases as part of the entry that was applied last, up to the limit for one entry. That entry has
     /// already ended those without ids.
-    #[doc(hidden)]
     pub fn end_overdue_leases(&mut self) {
         self.map.end_overdue_leases(self.log_time_ms);
     }
@@ -316,14 +313,12 @@ impl StateMachine {
     }
 
     /// Approximate memory that this state takes.
-    #[doc(hidden)]
     pub fn memory_bytes(&self) -> u64 {
         self.bytes() + self.map.len() as u64 * KEY_MEMORY_BYTES + self.map.leases().memory_bytes()
     }
 
     /// A placeholder for a state whose memory is needed for its replacement. It must answer no read and apply no entry.
     /// It keeps the users, so that their rights stay in force.
-    #[doc(hidden)]
     #[must_use]
     pub fn without_keys(&self) -> StateMachine {
         StateMachine { map: self.map.without_keys(), ..self.clone() }
@@ -382,7 +377,6 @@ impl StateMachine {
     }
 
     /// Damages the state on purpose. `choice` selects the key, lease or session. Returns false if there is none.
-    #[doc(hidden)]
     pub fn inject(&mut self, damage: InjectedDamage, choice: usize) -> bool {
         match damage {
             InjectedDamage::Value => self.map.damage_value(choice, false),

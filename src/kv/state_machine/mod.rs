@@ -50,7 +50,6 @@ pub use requests::{
     RangeQuery, Relation, StoreRequest, StoreRequestError, Txn, TxnPart, TxnStep,
 };
 pub use responses::{RangeResponse, StepResponse, StoreError, StoreResponse, StoreResult, TxnResponse};
-#[doc(hidden)]
 pub use sessions::answer_bytes;
 pub use sessions::{Applied, SessionId, SessionLimits, SessionTag, Sessions, Written};
 pub use sums::PrefixSum;

@@ -9,7 +9,6 @@ use super::users::Access;
 
 /// One permission that a request needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Need {
     Keys(Access, KeyRange),
     /// Access to all keys that a lease has.

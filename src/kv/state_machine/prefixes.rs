@@ -23,7 +23,6 @@ pub struct Prefixes {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum PrefixError {
     #[error("an identity can have 1 to {PREFIXES_MAX} prefixes")]
     Count,
@@ -37,7 +36,6 @@ pub enum PrefixError {
 
 /// The verdict on a request. The order is from the mildest to the strictest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Verdict {
     Allowed,
     /// A lease may get other keys until the request is applied, so the request must be judged again then.

@@ -25,7 +25,6 @@ pub const LEASE_KEYS_MAX: usize = 10_000;
 const LEASE_KEYS_BYTES_MAX: usize = 64 << 20;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum StoreQuery {
     /// The result of a range query without its first `skip` entries; the limit counts the entries after them. A client
     /// that asks for the next part names the revision of the first part, so that all parts show the same state.
@@ -42,7 +41,6 @@ pub enum StoreQuery {
 pub type QueryResult = Result<QueryResponse, StoreError>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum QueryResponse {
     /// `more` in the response: further entries exist.
     Range(RangeResponse),
@@ -58,7 +56,6 @@ pub enum QueryResponse {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LeaseInfo {
     pub id: LeaseId,
     /// The time to live that was granted.

@@ -157,7 +157,6 @@ pub struct Put {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct DeleteRange {
     pub keys: KeyRange,
     /// Whether the response has the deleted entries.
@@ -197,7 +196,6 @@ pub struct RangeQuery {
 
 /// Field by which entries are sorted. Entries with equal fields are sorted by key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Order {
     #[default]
     Key,
@@ -209,7 +207,6 @@ pub enum Order {
 
 /// Why a request is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum StoreRequestError {
     #[error("a key is empty")]
     EmptyKey,
@@ -227,7 +224,6 @@ pub enum StoreRequestError {
 
 /// One part of a transaction, at any depth.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub enum TxnPart<'a> {
     Compare(&'a Compare),
     Step(&'a TxnStep),
@@ -283,7 +279,6 @@ impl TxnPart<'_> {
     }
 
     /// As `keys`, without copies.
-    #[doc(hidden)]
     pub fn key_and_range_end(&self) -> [&[u8]; 2] {
         match self {
             TxnPart::Compare(Compare { keys, .. })

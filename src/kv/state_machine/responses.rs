@@ -63,7 +63,6 @@ pub enum StepResponse {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RangeResponse {
     /// Without their values, if the client asked for keys only.
     pub entries: Vec<Entry>,

@@ -417,13 +417,11 @@ fn has_ended(limits: &SessionLimits, active_ms: u64, now_ms: u64) -> bool {
 }
 
 /// Size of an answer with its overhead, in bytes.
-#[doc(hidden)]
 pub fn answer_bytes(written: &Written) -> u64 {
     ANSWER_BYTES + outcome_bytes(&written.outcome)
 }
 
 /// Size of the values in an outcome.
-#[doc(hidden)]
 pub fn outcome_bytes(outcome: &Outcome) -> u64 {
     match outcome {
         Outcome::ConditionFailed { current } => value_bytes(current.as_ref()),

@@ -10,7 +10,6 @@ const GROUPS_MAX: usize = 1_000;
 
 /// The keys with one prefix.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct PrefixSum {
     pub prefix: Vec<u8>,
     pub keys: u64,

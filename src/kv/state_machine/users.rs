@@ -41,7 +41,6 @@ pub struct Users {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct User {
     /// None for a user who cannot give a password, but has a certificate.
     pub password_hash: Option<Vec<u8>>,
@@ -52,14 +51,12 @@ pub struct User {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Role {
     /// In the order of their first keys.
     pub permissions: Vec<Permission>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Permission {
     pub keys: KeyRange,
     pub access: Access,
@@ -75,7 +72,6 @@ pub enum Access {
 
 /// A change of users and roles. A hash is that of a password.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum UserChange {
     /// From now on, programs written for etcd must log in as a user.
     TurnOn,
@@ -117,7 +113,6 @@ pub enum UserChange {
 
 /// Why a change of users has no effect, or a user may not do something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum UsersError {
     #[error("there is no user `{ROOT}`")]
     NoRootUser,

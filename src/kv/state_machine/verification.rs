@@ -10,7 +10,6 @@ use super::{StateMachine, Users};
 
 /// The part of a state that does not match its digest. No text has a key, because not every reader may see keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Damage {
     #[error("the key of revision {revision} does not match its hash")]
     Key { revision: u64 },
@@ -29,9 +28,7 @@ pub enum Damage {
 }
 
 /// What a simulation or a test changes in a state.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum InjectedDamage {
     Value,
     /// A value together with its hash, as after a wrong computation. Only a comparison with other nodes shows it.

@@ -8,7 +8,6 @@ use crate::state_machine::{Change, ChangeRevisions, Entry};
 
 /// The size of a page.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct PageSize {
     pub changes: usize,
     /// Bytes of the keys and values that the client gets.

@@ -18,13 +18,13 @@ use raftctl_kv::codec::entry::WriteKind;
 use raftctl_observe::Level;
 use raftctl_raft::{Index, Time};
 use raftctl_story::NodeEvent;
+use raftctl_system::clock::wall_ms;
 use raftctl_transport::Transport;
 use raftctl_transport::identity::Declarations;
 use raftctl_transport::isolation::Isolation;
 
 pub use files::{ClientFault, ClientFaultFiles, ClientFaultKind};
 
-use crate::clock::wall_ms;
 use crate::event_loop::EventLoop;
 
 /// Interval at which a node with such faults looks whether they have ended.

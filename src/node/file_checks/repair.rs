@@ -15,9 +15,9 @@ use raftctl_storage::disk::RealDisk;
 use raftctl_storage::file_check::FileCheck;
 use raftctl_storage::file_check::rules::{Obstacle, Repair};
 use raftctl_storage::{Journal, WriteError, starts};
+use raftctl_system::clock::wall_ms;
 use tokio::sync::mpsc;
 
-use crate::clock::wall_ms;
 use crate::event_loop::EventLoop;
 
 /// Longest wait for one step, such as a large snapshot.

@@ -12,8 +12,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use raftctl_client::ClientOptions;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_node::wall_ms;
 use raftctl_storage::layout;
+use raftctl_system::clock::wall_ms;
 use raftctl_transport::identity::{Authority, ClientRules, Identity};
 use serde_json::{Value, json};
 

@@ -28,9 +28,9 @@ use raftctl_inspect::log::Source;
 use raftctl_inspect::recovery_plan::Plan;
 use raftctl_inspect::stopped_nodes::Doubt;
 use raftctl_inspect::survivor::Survivor;
-use raftctl_node::wall_ms;
 use raftctl_raft::NodeId;
 use raftctl_storage::layout::{self, BackupConfig, ProgramCommand};
+use raftctl_system::clock::wall_ms;
 
 use super::plan::{warn_of_dropped, warn_of_forks};
 use super::{close_witnesses, complete_calls, read_survivor, read_witnesses};

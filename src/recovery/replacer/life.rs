@@ -9,9 +9,9 @@ use raftctl_cluster::make::Backup;
 use raftctl_cluster::plan::remains::Log;
 use raftctl_cluster::replacing::evidence::{Life, OldNodes, Store, StoreRole, grown};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_node::wall_ms;
 use raftctl_raft::quorum::majority;
 use raftctl_raft::{ClusterId, LogId, NodeId};
+use raftctl_system::clock::wall_ms;
 use raftctl_transport::presence::answers_at;
 
 use super::{Lister, Replacer};

@@ -28,10 +28,10 @@ use raftctl_cluster::replacing::{Decision, Source, decide};
 use raftctl_cluster::spec::{RestorePolicy, Spec};
 use raftctl_cluster::takeover::{Outlook, Takeover, handover_in};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_node::wall_ms;
 use raftctl_raft::{ClusterId, LogId};
 use raftctl_storage::layout::BackupConfig;
 use raftctl_storage::restore::ETCD_CLUSTER;
+use raftctl_system::clock::wall_ms;
 use raftctl_transport::identity::{Handover, Position};
 
 use self::life::{Voters, WatchedStore};

@@ -18,7 +18,6 @@ type ReadLog<'a> = dyn Fn(Index, Index) -> Result<Bytes, String> + 'a;
 
 /// What the checks want from the caller after a turn.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct CheckWork {
     /// To be done in this order, and after all earlier ones. Each gives exactly one input.
     pub jobs: Vec<CheckJob>,

@@ -37,7 +37,6 @@ const BYTES_PER_ITEM: u64 = 512;
 const DOUBT_FACTOR: u32 = 16;
 
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct CheckSetup {
     /// What the node's disk says about earlier checks.
     pub record: CheckRecord,

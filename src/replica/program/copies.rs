@@ -401,7 +401,6 @@ impl Program {
                 out.events.push(Event::CallVersion { version });
             }
             ProgramDecision::Version { .. } => {}
-            _ => unreachable!("all decisions are listed"),
         }
         None
     }

@@ -125,7 +125,6 @@ pub(super) fn disputed(call: Index, answer: &ProgramAnswer) -> DisputedAnswer {
         ProgramAnswer::Done(json) => String::from_utf8_lossy(json).into_owned(),
         ProgramAnswer::Failed(because) => format!("error: {because}"),
         ProgramAnswer::Skipped(because) => format!("skipped: {because}"),
-        _ => unreachable!("all kinds of answers are listed"),
     };
     DisputedAnswer { call, digest: answer.digest(), answer: shortened(&text) }
 }

@@ -43,7 +43,6 @@ impl Replica {
     }
 
     /// As `StateMachine::inject`.
-    #[doc(hidden)]
     pub fn inject(&mut self, damage: InjectedDamage, choice: usize) -> bool {
         self.state.machine_mut().inject(damage, choice)
     }

@@ -22,7 +22,6 @@ const LINES_BACK: usize = 4;
 
 /// One sentence, without a full stop.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Line {
     pub at_ms: u64,
     pub says: String,

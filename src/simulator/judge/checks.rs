@@ -15,7 +15,6 @@ macro_rules! promises {
     ($($promise:ident = $name:literal, $section:literal, $rule:literal, $consequence:literal;)+) => {
         /// Something that Raft promises.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        #[non_exhaustive]
         pub enum Promise {
             $($promise,)+
         }

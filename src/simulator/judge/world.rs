@@ -25,7 +25,6 @@ const MESSAGES_MAX: u64 = 60_000;
 
 /// How a run ended.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Report {
     pub broken: Option<Broken>,
     /// What happened, in sentences.
@@ -42,7 +41,6 @@ pub struct Report {
 
 /// The final state of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Rest {
     pub node: String,
     pub is_up: bool,

@@ -38,7 +38,6 @@ const JOINABLE_LINES: usize = 12;
 const LINES_MAX: usize = 60;
 
 /// An event of one or several nodes.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EventLine {
     pub nodes: Vec<String>,
@@ -52,7 +51,6 @@ pub struct EventLine {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Kind {
     Routine,
     /// A node has become leader.

@@ -30,7 +30,6 @@ const NODES_MAX: usize = 9;
 const EXPECT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A lesson; `docs/learn/teaching.md` describes each part.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Lesson {
@@ -55,7 +54,6 @@ pub struct Lesson {
     pub exercises: Vec<Exercise>,
 }
 
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, serde::Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
@@ -73,7 +71,6 @@ pub struct Cluster {
 }
 
 /// One step; its parts happen in the order of these fields.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Step {
@@ -95,7 +92,6 @@ pub struct Step {
 }
 
 /// `TEXT`, or `TEXT: REPLY`. Learners who choose this answer read the reply.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
     pub says: String,
@@ -110,7 +106,6 @@ pub enum Watch {
 }
 
 /// One expectation, such as a value, an output or an event.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Expect {
@@ -132,7 +127,6 @@ pub struct Expect {
 }
 
 /// A story in which the nodes break one of Raft's rules.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, serde::Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Broken {
@@ -153,7 +147,6 @@ pub struct Broken {
 pub const GAP: &str = "…";
 
 /// A script with `…` in place of the answer. `raftctl sim run` accepts the script only with the right answer.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, serde::Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Exercise {
@@ -184,7 +177,6 @@ impl fmt::Display for Scalar {
 }
 
 /// A mistake in a lesson whose file could be parsed.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{what}")]
 pub struct LessonFault {

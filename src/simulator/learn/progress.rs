@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 const SCHEMA: &str = "raftctl.learn/v1";
 
 /// The content of the progress file, with all lessons that the learner has begun.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Progress {
     pub schema: String,

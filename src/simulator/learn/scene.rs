@@ -15,7 +15,6 @@ const ENTRIES_MAX: u64 = 16;
 const SETUP_COMMANDS: [&str; 6] = ["cluster ", "log ", "term ", "vote ", "quietly ", "expect "];
 
 /// One part of a story.
-#[non_exhaustive]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Scene {
     pub says: String,
@@ -29,7 +28,6 @@ pub struct Scene {
 }
 
 /// The log of a node after a scene.
-#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeLog {
     pub node: String,

@@ -21,7 +21,6 @@ const FILES: [(&str, &str); 14] = [
 ];
 
 /// One lesson in the binary.
-#[non_exhaustive]
 #[derive(Clone, Debug)]
 pub struct Shipped {
     /// Counted from 1.

@@ -49,7 +49,6 @@ struct World {
 
 /// What happened in a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Formed {
     /// Clusters that were created, each after the last disk of the one before it was lost.
     pub clusters: usize,

@@ -21,7 +21,6 @@ use super::world::{SimEvent, SimulatedCluster};
 
 /// The cases of "Mistakes that can lose writes" in `docs/reference/witness.md`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum DocumentedCase {
     /// The witness is restored while it names a node, and the other node cannot tell that by the version.
     WitnessRestored,

@@ -485,7 +485,6 @@ fn find(state: &State, query: &RangeQuery) -> Answer {
         Order::Created => (Vec::new(), known.created),
         Order::Modified => (Vec::new(), known.revision),
         Order::Value => (known.value.clone(), 0),
-        _ => unreachable!("the model knows every order"),
     };
     if query.descending {
         entries.sort_by_key(|entry| (core::cmp::Reverse(rank(entry)), entry.0.clone()));

@@ -14,7 +14,6 @@ const FIRST_CHECK_MS: u64 = 60_000;
 /// `data/file-check.json`. Times are in milliseconds since 1970.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Schedule {
     /// It stays in the past until a check has passed, so a restart neither postpones a check nor hides damage.
     pub due_ms: u64,
@@ -33,7 +32,6 @@ pub struct Schedule {
 
 /// Where a check continues after a restart.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Cursor {
     /// The snapshots up to this entry are checked.
     pub snapshot: Index,
@@ -43,7 +41,6 @@ pub struct Cursor {
 
 /// What a damaged file is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Part {
     Snapshot(LogId),
     /// With its sequence number.
@@ -58,7 +55,6 @@ pub enum Part {
 
 /// Why a node leaves damage as it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Obstacle {
     #[error("`on_corruption: refuse` turns repairs off")]
     Refused,
@@ -73,7 +69,6 @@ pub enum Obstacle {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Repair {
     pub rewrites_hard_state: bool,
     pub rewrites_starts: bool,

@@ -44,7 +44,6 @@ pub fn set_etcd_private(dir: &Path, is_private: bool) -> Result<(), FileError> {
 
 /// Why a text is no such address.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum EtcdAddressError {
     #[error("it is not an IP address and port")]
     NoAddress,

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 
 /// A directory of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Folder {
     Node,
     Identity,
@@ -18,7 +17,6 @@ pub enum Folder {
 
 /// A file or directory that a node writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct KnownFile {
     pub folder: Folder,
     pub name: &'static str,

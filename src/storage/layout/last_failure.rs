@@ -10,7 +10,6 @@ use super::{FileError, read_note, remove_small, replace_small};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum LastFailure {
     /// Its start has found damage that it cannot repair. The note ends with the next start that succeeds.
     Damage(String),
@@ -23,7 +22,6 @@ pub enum LastFailure {
 
 /// An entry that has crashed a node while it was applied.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct FatalEntry {
     pub index: u64,
     pub cause: String,
@@ -34,7 +32,6 @@ pub struct FatalEntry {
 
 /// The memory limit that a node has had, and the one that it needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct MemoryNeed {
     pub limit_bytes: u64,
     pub needed_bytes: u64,

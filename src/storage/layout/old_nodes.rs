@@ -12,7 +12,6 @@ use super::{FileError, cluster_id_as_text, read_note, remove_small, replace_smal
 pub const OLD_NODES_FILE: &str = super::files::OLD_NODES.name;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct OldNode {
     #[serde(with = "cluster_id_as_text")]
     pub cluster_id: ClusterId,

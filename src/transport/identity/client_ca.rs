@@ -22,7 +22,6 @@ pub struct ClientCa(Vec<CertificateDer<'static>>);
 
 /// One of these CAs, for users.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ClientCaFacts {
     /// Its subject, such as `CN=Example Root`.
     pub subject: String,

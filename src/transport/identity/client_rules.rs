@@ -25,7 +25,6 @@ use super::rights::Rights;
 
 /// The parts of a configuration that concern clients.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ClientRules {
     pub revocations: Revocations,
     pub declarations: Declarations,
@@ -34,7 +33,6 @@ pub struct ClientRules {
 
 /// The CAs that may certify clients, besides the cluster's own.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct OtherCas {
     pub client_ca: ClientCa,
     pub predecessors: Vec<Predecessor>,
@@ -51,7 +49,6 @@ impl OtherCas {
 
 /// A client that may use the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Holder {
     pub name: String,
     pub rights: Rights,
@@ -59,7 +56,6 @@ pub struct Holder {
 
 /// Why the holder of a valid certificate may not use the cluster. The holder gets this text, too.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum ClientRefusal {
     #[error("the certificate is not that of a client")]
     NotAClient,

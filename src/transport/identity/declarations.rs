@@ -25,7 +25,6 @@ const CERTIFICATE_NAME_BYTES_MAX: usize = 512;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Declarations {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub clients: BTreeMap<String, Declaration>,
@@ -48,7 +47,6 @@ pub struct Declarations {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Declaration {
     #[serde(flatten)]
     pub rights: Rights,
@@ -62,7 +60,6 @@ pub struct Declaration {
 
 /// The removal of a client. Certificates from before it never get more rights than the client had then.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Removal {
     /// In seconds since 1970.
     pub removed_s: i64,
@@ -78,7 +75,6 @@ pub struct Removal {
 /// in other parts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct DeclarationChange {
     /// None removes a client.
     pub clients: BTreeMap<String, Option<Declaration>>,

@@ -10,7 +10,6 @@ const LISTED_NAMES_MAX: usize = 4;
 
 /// What a certificate of the company's CA says about its holder.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct External {
     /// The common name, and then the DNS names, URIs and email addresses among the subject alternative names.
     pub names: Vec<String>,

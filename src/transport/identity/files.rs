@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
+use raftctl_net::crypto_provider;
 use rcgen::{KeyPair, PublicKeyData};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
@@ -13,7 +14,6 @@ use rustls::sign::CertifiedKey;
 use super::IdentityError;
 use super::ignore_file::{GIT_IGNORE_FILE, add_ignored};
 use crate::client_verifier::{SUPPORTED_KEYS, explain};
-use crate::endpoint::crypto_provider;
 
 /// Largest file that is read as part of an identity, in bytes.
 const IDENTITY_FILE_BYTES_MAX: u64 = 64 * 1024;

@@ -20,7 +20,6 @@ use super::succession::Succession;
 use super::{AUTHORITY_KEY_FILE, DEPLOYMENT_FILE, EXTERNAL_CA_FILE, IdentityError, KNOWN_CLIENTS_FILE, as_text};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Handover {
     #[serde(with = "as_text::display")]
     pub cluster_id: ClusterId,
@@ -67,7 +66,6 @@ pub struct Handover {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct UsedWitness {
     pub address: String,
     /// The `WitnessId` in the configuration.
@@ -169,7 +167,6 @@ impl Handover {
 
 /// What an admin asks a running cluster to record, so that a restore chooses it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct KeepRequest {
     pub succession: Succession,
     /// The revocations that the cluster lacks.

@@ -1,18 +1,17 @@
 //! Which generations of clients a successor serves, and under which names. Its preview and its creation both ask here.
 
 use raftctl_kv::api::clients::KnownClient;
+use raftctl_net::host_names::is_loopback;
 
 use super::authority::is_host;
 use super::handover::{Handover, short_names};
 use super::origin::Predecessor;
 use super::spare::{PREDECESSORS_MAX, SpareCa};
-use crate::host_names::is_loopback;
 
 /// Maximum number of hosts that a successor takes over. Java refuses a chain of more than 32 KiB.
 const HOSTS_MAX: usize = 100;
 
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Inheritance {
     /// For `Authority::take_over`.
     pub spare: SpareCa,

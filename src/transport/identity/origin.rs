@@ -7,7 +7,6 @@ use super::as_text;
 use super::facts::{authority_hash, authority_text};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Origin {
     /// The cluster whose data this one began with.
     #[serde(with = "as_text::display")]
@@ -34,7 +33,6 @@ pub struct Origin {
 
 /// A store that the backup has left, with the folder that it had there.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct FormerStore {
     pub address: String,
     pub cluster: String,
@@ -54,7 +52,6 @@ impl FormerStore {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Predecessor {
     #[serde(with = "as_text::display")]
     pub cluster_id: ClusterId,

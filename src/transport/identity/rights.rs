@@ -8,7 +8,6 @@ use super::facts::CertificateFacts;
 use super::names::{ClientRole, Subject};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Rights {
     pub role: ClientRole,
     /// Sorted; empty for all keys.

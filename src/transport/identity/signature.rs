@@ -21,7 +21,7 @@ impl Identity {
     /// # Errors
     /// The key cannot be used.
     pub fn sign(&self, text: &[u8]) -> Result<Signature, rustls::Error> {
-        let provider = crate::crypto_provider();
+        let provider = raftctl_net::crypto_provider();
         let key = provider.key_provider.load_private_key(self.key())?;
         // Nodes keep their keys, and some versions have made them of other kinds.
         let signer = key.choose_scheme(&provider.signature_verification_algorithms.supported_schemes());
@@ -33,7 +33,7 @@ impl Identity {
     /// is not valid now or not from a trusted authority.
     pub fn author(&self, text: &[u8], signature: &Signature) -> Option<Subject> {
         let facts = CertificateFacts::of(&signature.certificate).ok()?;
-        let provider = crate::crypto_provider();
+        let provider = raftctl_net::crypto_provider();
         // Each algorithm refuses a public key of another kind.
         let mut algorithms = provider.signature_verification_algorithms.all.iter();
         algorithms.find(|one| one.verify_signature(&facts.public_key, text, &signature.bytes).is_ok())?;

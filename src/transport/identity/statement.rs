@@ -13,7 +13,6 @@ pub(super) const RENEW_URI: &str = "raftctl-replaces:renew";
 
 /// A cluster that has been replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Replaced {
     #[serde(with = "as_text::display")]
     pub cluster_id: ClusterId,
@@ -26,7 +25,6 @@ pub struct Replaced {
 
 /// Empty in all other certificates.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Statement {
     /// The newest last.
     pub replaced: Vec<Replaced>,

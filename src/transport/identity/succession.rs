@@ -11,7 +11,6 @@ use super::as_text;
 const MARKS_MAX: usize = 128;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Succession {
     /// The newest comes last.
     pub marks: Vec<Mark>,
@@ -21,7 +20,6 @@ pub struct Succession {
 
 /// Says that a cluster is replaced up to an entry. Its changes until then were kept, or given up on purpose.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Mark {
     pub cluster: String,
     #[serde(with = "as_text::display")]
@@ -35,7 +33,6 @@ pub struct Mark {
 
 /// An entry of a log. Old and unreadable archives show only its index.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Position {
     pub index: u64,
     pub term: Option<u64>,

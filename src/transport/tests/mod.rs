@@ -220,7 +220,7 @@ fn stranger(identity: &Identity) -> (Endpoint, ClientConfig) {
 fn nobody(trusted: &Identity, alpn: &[u8]) -> ClientConfig {
     let mut roots = rustls::RootCertStore::empty();
     roots.add(trusted.trusted()[0].clone()).expect("the authority's certificate is a certificate");
-    let provider = crate::crypto_provider();
+    let provider = raftctl_net::crypto_provider();
     let mut tls = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .expect("TLS 1.3 is there")

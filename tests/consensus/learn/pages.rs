@@ -4,10 +4,10 @@
 use std::fmt::Write as _;
 use std::fs;
 
-use raftctl::cli::catalogue;
-use raftctl::learn::{Expect, Lesson, Scene, Shipped, Step, in_paper_words, play, shipped, violation_text};
-use raftctl::raft::{Rule, Rules};
-use raftctl::sim::script::{record_script_story, run};
+use raftctl_cli::catalogue;
+use raftctl_raft::{Rule, Rules};
+use raftctl_simulator::learn::{Expect, Lesson, Scene, Shipped, Step, in_paper_words, play, shipped, violation_text};
+use raftctl_simulator::sim::script::{record_script_story, run};
 
 use super::picture;
 use crate::scripts::{root, scripts};
@@ -279,8 +279,8 @@ fn add_step(step: &Step, scenes: &[Scene], shown: &mut usize, page: &mut String)
     }
     if let Some(watch) = step.watch {
         let end = match watch {
-            raftctl::learn::Watch::Scenes(count) => *shown + count,
-            raftctl::learn::Watch::Rest => scenes.len(),
+            raftctl_simulator::learn::Watch::Scenes(count) => *shown + count,
+            raftctl_simulator::learn::Watch::Rest => scenes.len(),
         };
         let last = &scenes[end - 1];
         let _ = writeln!(page, "\nAfter sentence {end} of the story, the logs are:\n\n```");
@@ -294,7 +294,8 @@ fn add_step(step: &Step, scenes: &[Scene], shown: &mut usize, page: &mut String)
 
 fn expected(expect: &Expect) -> String {
     let Expect { get, is, run, prints, exit, event, never, .. } = expect;
-    let text = |scalar: &Option<raftctl::learn::Scalar>| scalar.as_ref().map_or(String::new(), ToString::to_string);
+    let text =
+        |scalar: &Option<raftctl_simulator::learn::Scalar>| scalar.as_ref().map_or(String::new(), ToString::to_string);
     match (get, run, exit, event, never) {
         (Some(key), ..) => format!("`raftctl get {key}` prints `{}`", text(is)),
         (_, Some(run), ..) => format!("`raftctl {run}` prints `{}`", text(prints)),

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Write as _;
 
-use raftctl::story::{State, Story, What};
+use raftctl_story::{State, Story, What};
 
 /// Colours of term 2 and later; term 1 is grey. Neighbouring ones are easy to tell apart, also with a colour
 /// deficiency.
@@ -119,7 +119,7 @@ fn flights(story: &Story, begin: u64) -> Vec<Flight> {
         })
         .collect();
     for flight in &mut flights {
-        let mark = raftctl::story::Message {
+        let mark = raftctl_story::Message {
             from: flight.from.clone(),
             to: flight.to.clone(),
             term: flight.term,

@@ -7,12 +7,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::BytesMut;
-use raftctl::codec::{Kind, RecordHeader, Settings, WriteBatch, append_record};
-use raftctl::raft::{ClusterId, Config, HardState, Index, LogId, Member, NodeId, Rules, StorageId, Term, WriteSeq};
-use raftctl::storage::bootstrap::{self, Bootstrap};
-use raftctl::storage::disk::{Disk, DiskFile, DiskLock, RealDisk};
-use raftctl::storage::layout::{self, SEGMENT_SIZE_BYTES_MIN};
-use raftctl::storage::{Journal, JournalOptions, OpenError, Recovered, SyncMode};
+use raftctl_kv::codec::{Kind, RecordHeader, Settings, WriteBatch, append_record};
+use raftctl_raft::{ClusterId, Config, HardState, Index, LogId, Member, NodeId, Rules, StorageId, Term, WriteSeq};
+use raftctl_storage::bootstrap::{self, Bootstrap};
+use raftctl_storage::disk::{Disk, DiskFile, DiskLock, RealDisk};
+use raftctl_storage::layout::{self, SEGMENT_SIZE_BYTES_MIN};
+use raftctl_storage::{Journal, JournalOptions, OpenError, Recovered, SyncMode};
 
 /// Payload of each entry in bytes, so large that a fault is likely to hit it.
 const PAYLOAD_BYTES: usize = 600;
@@ -138,7 +138,7 @@ impl Node {
     }
 
     /// Writes one entry, and if `with_hard_state` is set, the hard state of its term.
-    fn write(&mut self, index: u64, term: u64, with_hard_state: bool) -> Result<(), raftctl::storage::WriteError> {
+    fn write(&mut self, index: u64, term: u64, with_hard_state: bool) -> Result<(), raftctl_storage::WriteError> {
         let mut record = BytesMut::new();
         append_record(&mut record, self.check, Kind::Command, LogId::new(index, term), 0, |out| {
             out.extend_from_slice(&[index as u8; PAYLOAD_BYTES]);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftctl::raft::{
+use raftctl_raft::{
     Config, Core, Effects, EntriesMeta, HardState, Index, Member, Message, NodeId, Options, Recovered, Role, Rules,
     Setup, StorageId, Term, Time,
 };

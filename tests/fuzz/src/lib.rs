@@ -11,31 +11,30 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
-use raftctl::cluster::spec;
-use raftctl::codec::bolt::BoltReader;
-use raftctl::codec::client::{Arrived, RequestReader, encode_request, encode_response, split_response};
-use raftctl::codec::entry::{
+use raftctl_cluster::spec;
+use raftctl_inspect;
+use raftctl_inspect::export::Importer;
+use raftctl_kv::codec::bolt::BoltReader;
+use raftctl_kv::codec::client::{Arrived, RequestReader, encode_request, encode_response, split_response};
+use raftctl_kv::codec::entry::{
     decode_config, decode_write, encode_config, encode_store_request, encode_update, take_order,
 };
-use raftctl::codec::etcd_backup::{EtcdBackupError, Export, Imported, import};
-use raftctl::codec::frame::{Chunks, Hello, MESSAGES_VERSION, split_frame};
-use raftctl::codec::peer::{self, PEER_FRAME_BYTES_MAX};
-use raftctl::codec::record::{KIND_MAX, LINK_ORIGIN};
-use raftctl::codec::segment::SegmentReader;
-use raftctl::codec::snapshot::{ImageDecoder, encode_image};
-use raftctl::codec::{Entry, Kind, RECORD_HEADER_BYTES, RecordHeader, Settings, append_record, decode_entry};
-use raftctl::inspect;
-use raftctl::inspect::export::Importer;
-use raftctl::raft::{ClusterId, Config, Index, LogId, Member, NodeId, Rules, StorageId, Term};
-use raftctl::sim::disk::SimDisk;
-use raftctl::storage::bootstrap::{self, Bootstrap};
-use raftctl::storage::disk::Disk;
-use raftctl::storage::hard_state::{self, SLOT_BYTES, Slot};
-use raftctl::storage::layout;
-use raftctl::storage::reader::{Item, walk_on};
-use raftctl::storage::segment::{Marker, SEGMENT_HEADER_BYTES, SegmentHeader};
-use raftctl::storage::ustar::{self, BLOCK_BYTES, Header};
-use raftctl::storage::{Journal, JournalOptions, OnCorruption, SyncMode, snapshot_file};
+use raftctl_kv::codec::etcd_backup::{EtcdBackupError, Export, Imported, import};
+use raftctl_kv::codec::frame::{Chunks, Hello, MESSAGES_VERSION, split_frame};
+use raftctl_kv::codec::peer::{self, PEER_FRAME_BYTES_MAX};
+use raftctl_kv::codec::record::{KIND_MAX, LINK_ORIGIN};
+use raftctl_kv::codec::segment::SegmentReader;
+use raftctl_kv::codec::snapshot::{ImageDecoder, encode_image};
+use raftctl_kv::codec::{Entry, Kind, RECORD_HEADER_BYTES, RecordHeader, Settings, append_record, decode_entry};
+use raftctl_raft::{ClusterId, Config, Index, LogId, Member, NodeId, Rules, StorageId, Term};
+use raftctl_simulator::sim::disk::SimDisk;
+use raftctl_storage::bootstrap::{self, Bootstrap};
+use raftctl_storage::disk::Disk;
+use raftctl_storage::hard_state::{self, SLOT_BYTES, Slot};
+use raftctl_storage::reader::{Item, walk_on};
+use raftctl_storage::segment::{Marker, SEGMENT_HEADER_BYTES, SegmentHeader};
+use raftctl_storage::ustar::{BLOCK_BYTES, Header};
+use raftctl_storage::{Journal, JournalOptions, OnCorruption, SyncMode, layout, snapshot_file, ustar};
 
 /// Longest script that is run: longer ones take more time and find nothing else.
 const SCRIPT_BYTES_MAX: usize = 600;
@@ -331,7 +330,7 @@ pub fn export(input: &[u8]) {
 /// Runs a scenario script.
 pub fn script(input: &[u8]) {
     let Ok(text) = std::str::from_utf8(&input[..input.len().min(SCRIPT_BYTES_MAX)]) else { return };
-    let _ = raftctl::sim::script::run(text, Rules::sound());
+    let _ = raftctl_simulator::sim::script::run(text, Rules::sound());
 }
 
 /// Corrects the checksums of an archive's headers, as far as the lengths lead from one to the next.

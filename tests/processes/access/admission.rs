@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use raftctl::api::{
+use raftctl_kv::api::{
     Administration, Answer, CertifyRequest, Consistency, CutLinks, Keys, MemberChange, Query, Refused, RequestBody,
     SettingsChange,
 };
-use raftctl::codec::client::{Question, WireAnswer, WireAsk, WireRequest, encode_query};
-use raftctl::raft::{Index, LogId, NodeId, Settings, SnapshotId};
-use raftctl::state_machine::{Command, Operation, StoreQuery, StoreRequest, Update, UserChange};
-use raftctl::storage::layout::{NodeFile, identity_dir};
-use raftctl::transport::identity::{Authority, SigningRequest, Subject};
-use raftctl::transport::{Dialer, Identity};
+use raftctl_kv::codec::client::{Question, WireAnswer, WireAsk, WireRequest, encode_query};
+use raftctl_kv::state_machine::{Command, Operation, StoreQuery, StoreRequest, Update, UserChange};
+use raftctl_raft::{Index, LogId, NodeId, Settings, SnapshotId};
+use raftctl_storage::layout::{NodeFile, identity_dir};
+use raftctl_transport::identity::{Authority, SigningRequest, Subject};
+use raftctl_transport::{Dialer, Identity};
 
 use crate::applications::etcd::node_dir;
 use crate::common::{Home, TIMEOUT, assert_recorded, wait_for};
@@ -25,7 +25,7 @@ clients: {backup: {role: reader, backups: true}}";
 
 fn key_requests(key: &str) -> Vec<(String, WireAsk)> {
     let (consistency, at_least) = (Consistency::Stale, Index(0));
-    let command = raftctl::client::encode(&Update::Command(Command { key: key.into(), operation: Operation::Delete }));
+    let command = raftctl_client::encode(&Update::Command(Command { key: key.into(), operation: Operation::Delete }));
     let read = |query| WireAsk::Plain(RequestBody::Read { query, consistency, at_least });
     let watch =
         |keys| WireAsk::Plain(RequestBody::Watch { keys, after: at_least, previous: false, wait: Duration::ZERO });
@@ -60,7 +60,7 @@ fn requests(sender: &Identity, receiver: NodeId) -> Vec<(String, WireAsk)> {
         ("sign", Administration::Sign(Vec::new())),
         ("rotate the CA", Administration::Succeed),
     ];
-    let user_change = raftctl::client::encode_request(&StoreRequest::ChangeUsers(UserChange::TurnOff));
+    let user_change = raftctl_client::encode_request(&StoreRequest::ChangeUsers(UserChange::TurnOff));
     let plain = [
         ("change users", RequestBody::Write(user_change)),
         ("status", RequestBody::Status),

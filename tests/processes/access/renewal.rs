@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use raftctl::transport::identity::{Authority, ClientRole, Identity, RENEWABLE, SigningRequest, Subject};
+use raftctl_transport::identity::{Authority, ClientRole, Identity, RENEWABLE, SigningRequest, Subject};
 
 use crate::common::{Home, Ran};
 

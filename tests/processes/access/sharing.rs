@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use raftctl::api::clients::KnownClients;
-use raftctl::etcd::meaning::{Concerns, METHODS};
+use raftctl_etcd_protocol::{Concerns, METHODS};
+use raftctl_kv::api::clients::KnownClients;
 
 use crate::common::{Home, Reader, STEADY_LEADER, has_program, wait_until};
 

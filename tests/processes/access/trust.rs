@@ -13,10 +13,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use base64::Engine as _;
-use raftctl::codec::token::Token;
-use raftctl::raft::{ClusterId, Lineage, NodeId, Registration, StorageId};
-use raftctl::transport::identity::{Authority, Identity};
-use raftctl::transport::{Limits, Membership, PeerAddress, Transport, TransportSetup};
+use raftctl_kv::codec::token::Token;
+use raftctl_raft::{ClusterId, Lineage, NodeId, Registration, StorageId};
+use raftctl_transport::identity::{Authority, Identity};
+use raftctl_transport::{Limits, Membership, PeerAddress, Transport, TransportSetup};
 use serde_json::{Value, json};
 
 use crate::common::{Home, Ran, STEADY_LEADER, TIMEOUT, pipe, raftctl, wait_until};
@@ -130,7 +130,7 @@ fn speaks_no_raft(home: &Home, client: &str) {
         while !refused() {
             assert!(Instant::now() < deadline, "n2 says whom it refused");
             let event = tokio::time::timeout(Duration::from_millis(50), events.recv()).await;
-            let is_up = matches!(event, Ok(Some(raftctl::transport::TransportEvent::PeerUp { .. })));
+            let is_up = matches!(event, Ok(Some(raftctl_transport::TransportEvent::PeerUp { .. })));
             assert!(!is_up, "no node accepts it as a peer");
         }
         intruder.close("over").await;
@@ -490,7 +490,7 @@ fn a_node_allows_no_core_dump_of_its_keys() {
     let home = Home::new();
     let started = home.follow("ulimit -S -c $(ulimit -H -c); raftctl cluster up -d --nodes 1");
     assert_eq!(started.exit, 0, "{started:?}");
-    let run = raftctl::storage::layout::RunFile::read(&home.0.path().join("demo/nodes/n1")).expect("n1 runs");
+    let run = raftctl_storage::layout::RunFile::read(&home.0.path().join("demo/nodes/n1")).expect("n1 runs");
     let limits = std::fs::read_to_string(format!("/proc/{}/limits", run.pid)).expect("n1 runs");
     let soft = limits.lines().find_map(|line| line.strip_prefix("Max core file size")?.split_whitespace().next());
     assert_eq!(soft, Some("0"), "{limits}");

@@ -15,14 +15,14 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
-use raftctl::api::{Answer, Consistency, Keys, Query, Refused, Request, RequestBody};
-use raftctl::client::{
+use raftctl_client::{
     Aim, Call, Cause, Client, ClientError, ClientOptions, Completion, ConnectError, Endpoint, Reply, Watcher, encode,
 };
-use raftctl::codec::entry::{append_session, encode_update};
-use raftctl::raft::{Index, NodeId};
-use raftctl::state_machine::{Command as KeyCommand, Expect, Operation, Outcome, SessionId, SessionTag, Update};
-use raftctl::transport::{ClientConnection, Dialer, Identity};
+use raftctl_kv::api::{Answer, Consistency, Keys, Query, Refused, Request, RequestBody};
+use raftctl_kv::codec::entry::{append_session, encode_update};
+use raftctl_kv::state_machine::{Command as KeyCommand, Expect, Operation, Outcome, SessionId, SessionTag, Update};
+use raftctl_raft::{Index, NodeId};
+use raftctl_transport::{ClientConnection, Dialer, Identity};
 use serde_json::{Value, json};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;

@@ -5,8 +5,8 @@ use std::net::{Shutdown, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use raftctl::storage::layout::{self, NodeFile};
-use raftctl::transport::Identity;
+use raftctl_storage::layout::{self, NodeFile};
+use raftctl_transport::Identity;
 use serde_json::Value;
 
 use crate::common::{

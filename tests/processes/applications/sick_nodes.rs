@@ -4,7 +4,7 @@ use std::io::{ErrorKind, Read as _, Write as _};
 use std::net::TcpStream;
 use std::process::Command;
 
-use raftctl::storage::layout::NodeFile;
+use raftctl_storage::layout::NodeFile;
 
 use super::etcd::{node_dir, page, said, served_at};
 use crate::common::{Home, SmallDisk, TIMEOUT, wait_until};

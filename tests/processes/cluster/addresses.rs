@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 
-use raftctl::storage::layout::NodeFile;
+use raftctl_storage::layout::NodeFile;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
@@ -222,7 +222,7 @@ fn a_client_returns_to_its_endpoints_when_all_members_that_it_knows_are_gone() {
     shell.ok("raftctl cluster kill n1 && raftctl cluster start n1");
     shell.ok(&format!("raftctl token create --replace n1 | raftctl join - --prepare --name n2 --listen {later}"));
     shell.ok("raftctl cluster start n2");
-    wait_until("n1 has left", || !raftctl::storage::layout::is_locked(&directory(&home, "n1")).unwrap());
+    wait_until("n1 has left", || !raftctl_storage::layout::is_locked(&directory(&home, "n1")).unwrap());
     pipe.signal(Signal::CONT);
     assert_eq!(pipe.ask(&write)["ok"], true);
     assert_eq!(shell.ok("raftctl get counter"), "2");

@@ -8,11 +8,11 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use raftctl::cli::facts::{self, Facts, Place};
-use raftctl::cli::help;
-use raftctl::raft::ClusterId;
-use raftctl::storage::layout::{self, NodeFile};
-use raftctl::transport::identity::{Authority, ClientRole, SigningRequest, Subject};
+use raftctl_cli::facts::{self, Facts, Place};
+use raftctl_cli::help;
+use raftctl_raft::ClusterId;
+use raftctl_storage::layout::{self, NodeFile};
+use raftctl_transport::identity::{Authority, ClientRole, SigningRequest, Subject};
 use rustix::fs::{CWD, FileType, Mode, mknodat};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;

@@ -5,7 +5,7 @@ use std::io::Write as _;
 use std::os::unix::fs::symlink;
 use std::process::{Command, Stdio};
 
-use raftctl::storage::layout::RunFile;
+use raftctl_storage::layout::RunFile;
 
 use crate::common::{Home, Ran, copy, found_cluster, is_given, raftctl, wait_until};
 

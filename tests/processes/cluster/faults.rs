@@ -8,12 +8,11 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use bytes::BytesMut;
-use raftctl::codec::{Kind, RecordHeader, Settings, WriteBatch, append_record};
-use raftctl::raft::{ClusterId, Config, HardState, Index, LogId, Member, NodeId, Rules, StorageId, Term, WriteSeq};
-use raftctl::state_machine::{SessionLimits, StateMachine};
-use raftctl::storage::bootstrap::{self, Bootstrap};
-use raftctl::storage::layout;
-use raftctl::storage::{Journal, JournalOptions, SnapshotHead, SyncMode};
+use raftctl_kv::codec::{Kind, RecordHeader, Settings, WriteBatch, append_record};
+use raftctl_kv::state_machine::{SessionLimits, StateMachine};
+use raftctl_raft::{ClusterId, Config, HardState, Index, LogId, Member, NodeId, Rules, StorageId, Term, WriteSeq};
+use raftctl_storage::bootstrap::{self, Bootstrap};
+use raftctl_storage::{Journal, JournalOptions, SnapshotHead, SyncMode, layout};
 use rustix::process::Signal;
 use serde_json::Value;
 use std::os::unix::process::ExitStatusExt as _;

@@ -6,10 +6,10 @@
 use std::path::PathBuf;
 use std::process::{Child, Stdio};
 
-use raftctl::codec::Settings;
-use raftctl::raft::{Config, Member, StorageId};
-use raftctl::storage::bootstrap::{self, Bootstrap};
-use raftctl::storage::layout::{self, NodeFile};
+use raftctl_kv::codec::Settings;
+use raftctl_raft::{Config, Member, StorageId};
+use raftctl_storage::bootstrap::{self, Bootstrap};
+use raftctl_storage::layout::{self, NodeFile};
 use serde_json::{Value, json};
 
 use crate::common::{Home, Ran, STEADY_LEADER, Writer, pipe, raftctl, wait_for};

@@ -10,7 +10,7 @@ use std::process::Stdio;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use raftctl::storage::layout::{NodeFile, RunFile};
+use raftctl_storage::layout::{NodeFile, RunFile};
 use rustix::fs::{CWD, Mode, OFlags, mkfifoat};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;

@@ -9,11 +9,10 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use clap_complete::Shell;
-use raftctl::cli::{commands, help};
-use raftctl::codec::{Kind, WriteBatch, append_record};
-use raftctl::raft::{HardState, Index, LogId, Term, WriteSeq};
-use raftctl::storage::layout;
-use raftctl::storage::{Journal, JournalOptions, SyncMode};
+use raftctl_cli::{commands, help};
+use raftctl_kv::codec::{Kind, WriteBatch, append_record};
+use raftctl_raft::{HardState, Index, LogId, Term, WriteSeq};
+use raftctl_storage::{Journal, JournalOptions, SyncMode, layout};
 use serde_json::Value;
 
 use crate::common::{self, Ran};
@@ -250,8 +249,8 @@ fn every_error_code_is_explained_offline_in_text_and_json() {
     let home = Home::new();
     let all: Value = serde_json::from_str(&home.run(&["explain", "-o", "json"]).stdout).expect("JSON");
     let all = all["errors"].as_array().expect("errors are a list");
-    assert_eq!(all.len(), raftctl::cli::catalogue::pages().count());
-    for (page, json) in raftctl::cli::catalogue::pages().zip(all) {
+    assert_eq!(all.len(), raftctl_cli::catalogue::pages().count());
+    for (page, json) in raftctl_cli::catalogue::pages().zip(all) {
         let ran = home.run(&["explain", page.code]);
         assert_eq!((ran.exit, ran.stderr.as_str()), (0, ""), "{}", page.code);
         assert!(ran.stdout.contains(page.code) && ran.stdout.contains(page.title), "{}", ran.stdout);
@@ -335,7 +334,7 @@ fn a_followed_log_shows_new_entries_and_truncations() {
     home.make_cluster("demo", 1);
     let data = layout::data_dir(&home.node("demo", "n1"));
     let options =
-        JournalOptions { segment_size_bytes: 64 * 1024, sync: SyncMode::Always, rules: raftctl::raft::Rules::sound() };
+        JournalOptions { segment_size_bytes: 64 * 1024, sync: SyncMode::Always, rules: raftctl_raft::Rules::sound() };
     let (mut journal, recovered) = Journal::open(&data, options).expect("a founded directory opens");
     let mut write =
         |seq: u64, link: u32, term: u64, truncate_from: Option<u64>, indexes: std::ops::RangeInclusive<u64>| {
@@ -438,7 +437,7 @@ fn damage_is_printed_with_its_place_and_exits_with_7() {
     let home = Home::new();
     home.make_cluster("demo", 1);
     let segment = layout::log_dir(&layout::data_dir(&home.node("demo", "n1")))
-        .join(layout::segment_name(1, raftctl::raft::Index(1)));
+        .join(layout::segment_name(1, raftctl_raft::Index(1)));
     let mut bytes = fs::read(&segment).expect("the segment is there");
     bytes[4_096 + 60] ^= 1;
     fs::write(&segment, bytes).expect("the segment can be written");

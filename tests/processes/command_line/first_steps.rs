@@ -19,7 +19,7 @@ fn the_first_screen_fits_a_terminal_and_the_long_help_lists_every_command() {
         assert!(narrow.lines().take(23).any(|line| line.starts_with(&format!("  {name} "))), "{name} comes late");
     }
     // Only other commands run `host`.
-    for name in raftctl::cli::help::command_names(&[]).iter().filter(|name| *name != "host") {
+    for name in raftctl_cli::help::command_names(&[]).iter().filter(|name| *name != "host") {
         assert!(all.contains(&format!("\n  {name} ")), "--help lacks {name}");
     }
 }

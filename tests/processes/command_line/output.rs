@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use raftctl::raft::Index;
-use raftctl::storage::layout;
+use raftctl_raft::Index;
+use raftctl_storage::layout;
 
 use crate::common::{Home, Terminal, found_cluster};
 

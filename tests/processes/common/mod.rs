@@ -5,10 +5,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use raftctl::codec::Settings;
-use raftctl::raft::{ClusterId, Config, Member, NodeId, StorageId};
-use raftctl::storage::bootstrap::{self, Bootstrap};
-use raftctl::storage::layout::{NodeFile, StorageSection};
+use raftctl_kv::codec::Settings;
+use raftctl_raft::{ClusterId, Config, Member, NodeId, StorageId};
+use raftctl_storage::bootstrap::{self, Bootstrap};
+use raftctl_storage::layout::{NodeFile, StorageSection};
 
 mod bed;
 mod calendar;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use raftctl::storage::layout::files::{self, Folder};
+use raftctl_storage::layout::files::{self, Folder};
 
 use crate::common::{Home, Reader, wait_until};
 

@@ -10,13 +10,14 @@ use std::thread;
 use std::time::Duration;
 
 use bytes::BytesMut;
-use raftctl::codec::entry::{append_session, encode_command};
-use raftctl::codec::{Kind, Settings, WriteBatch, append_record};
-use raftctl::inspect::log::{Source, StoredEntry};
-use raftctl::raft::{HardState, Index, LogId, Rules, Term, WriteSeq};
-use raftctl::state_machine::{Command as Write, Expect, Operation, SessionId, SessionLimits, SessionTag, StateMachine};
-use raftctl::storage::layout;
-use raftctl::storage::{Journal, JournalOptions, SnapshotHead, SyncMode};
+use raftctl_inspect::log::{Source, StoredEntry};
+use raftctl_kv::codec::entry::{append_session, encode_command};
+use raftctl_kv::codec::{Kind, Settings, WriteBatch, append_record};
+use raftctl_kv::state_machine::{
+    Command as Write, Expect, Operation, SessionId, SessionLimits, SessionTag, StateMachine,
+};
+use raftctl_raft::{HardState, Index, LogId, Rules, Term, WriteSeq};
+use raftctl_storage::{Journal, JournalOptions, SnapshotHead, SyncMode, layout};
 use serde_json::Value;
 
 use crate::common::{self, Ran, content};
@@ -470,7 +471,7 @@ fn compact(log: &mut OpenLog, home: &Home) {
 
 fn apply(machine: &mut StateMachine, entry: &StoredEntry) {
     let id = entry.header.id;
-    match raftctl::codec::entry::decode_write(&entry.payload) {
+    match raftctl_kv::codec::entry::decode_write(&entry.payload) {
         Ok(write) if entry.header.kind == Kind::Command => drop(machine.apply(id.index.0, id.term.0, write)),
         _ => machine.skip(id.index.0, 0),
     }

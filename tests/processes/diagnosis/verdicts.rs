@@ -1,10 +1,10 @@
 //! Compares what raftctl says about a cluster with what the cluster then does: whether it accepts writes, and how many
 //! nodes it can lose.
 
-use raftctl::codec::Settings;
-use raftctl::raft::{Config, Member, StorageId};
-use raftctl::storage::bootstrap::{self, Bootstrap};
-use raftctl::storage::layout::{self, NodeFile};
+use raftctl_kv::codec::Settings;
+use raftctl_raft::{Config, Member, StorageId};
+use raftctl_storage::bootstrap::{self, Bootstrap};
+use raftctl_storage::layout::{self, NodeFile};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use serde_json::{Value, json};
 

@@ -15,7 +15,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::Mutex;
 use std::time::Instant;
 
-use raftctl::cli::{facts, help};
+use raftctl_cli::{facts, help};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use crate::common::{Home, TIMEOUT, free_address, has_program, wait_for};

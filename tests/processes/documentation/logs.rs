@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use raftctl::storage::snapshot_file;
+use raftctl_storage::snapshot_file;
 
 use crate::common::{Home, content, has_program};
 

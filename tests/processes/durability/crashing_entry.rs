@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use bytes::BytesMut;
-use raftctl::codec::{Kind, WriteBatch, append_record};
-use raftctl::raft::{LogId, Rules, WriteSeq};
-use raftctl::storage::layout::{self, NodeFile};
-use raftctl::storage::{Journal, JournalOptions, Recovered};
+use raftctl_kv::codec::{Kind, WriteBatch, append_record};
+use raftctl_raft::{LogId, Rules, WriteSeq};
+use raftctl_storage::layout::{self, NodeFile};
+use raftctl_storage::{Journal, JournalOptions, Recovered};
 
 use crate::access::sharing::assert_prints;
 use crate::common::{Home, wait_for, wait_until};
@@ -58,7 +58,7 @@ fn append_if_equal(nodes: &[PathBuf]) -> Option<String> {
     let end = |found: &Recovered| (found.last_check, found.hard_state.term);
     let logs = logs.iter().all(|(_, found)| end(found) == end(&logs[0].1)).then_some(logs)?;
     let index = logs[0].1.entries.last().next().to_string();
-    let wall_ms = raftctl::node::wall_ms();
+    let wall_ms = raftctl_system::clock::wall_ms();
     logs.into_iter().for_each(|(journal, found)| append_fatal_entry(journal, &found, wall_ms));
     Some(index)
 }

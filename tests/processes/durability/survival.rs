@@ -14,7 +14,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use raftctl::storage::layout::RunFile;
+use raftctl_storage::layout::RunFile;
 use serde_json::{Value, json};
 
 use crate::common::{Home, SmallDisk, TIMEOUT, end_nodes, noise, wait_until};

@@ -28,7 +28,7 @@ fn run(file: &str, line: &str) -> Ran {
 fn the_check_before_an_upgrade_knows_the_newest_entry_version() {
     let check = fs::read_to_string(format!("{CHART}/templates/check-upgrade.yaml")).unwrap();
     let releases = check.lines().find(|line| line.contains("$firstReleases := dict")).unwrap();
-    assert!(releases.contains(&format!(r#" "{}" "#, raftctl::raft::ENTRY_VERSION_NEWEST)), "{releases}");
+    assert!(releases.contains(&format!(r#" "{}" "#, raftctl_raft::ENTRY_VERSION_NEWEST)), "{releases}");
 }
 
 #[test]

@@ -9,11 +9,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use bytes::BytesMut;
-use raftctl::inspect::export::{Importer, Line};
-use raftctl::inspect::log::Source;
-use raftctl::raft::{Config, Extension, LogId, Rules, SettingsRevision};
-use raftctl::storage::{Journal, JournalOptions, SyncMode, layout};
-use raftctl::transport::identity::{Declarations, Origin, Succession};
+use raftctl_inspect::export::{Importer, Line};
+use raftctl_inspect::log::Source;
+use raftctl_raft::{Config, Extension, LogId, Rules, SettingsRevision};
+use raftctl_storage::{Journal, JournalOptions, SyncMode, layout};
+use raftctl_transport::identity::{Declarations, Origin, Succession};
 use serde_json::{Value, json};
 
 use crate::common::{Ran, copy, raftctl};

@@ -5,8 +5,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use raftctl::cli::failure::Exit;
-use raftctl::cli::{catalogue, help};
+use raftctl_cli::failure::Exit;
+use raftctl_cli::{catalogue, help};
 use serde_json::Value;
 
 mod formats;
@@ -16,10 +16,13 @@ mod upgrade;
 mod variables;
 mod versions;
 
-// These programs only have to compile.
+// The examples of the previous release, unchanged. They only have to compile.
 #[expect(dead_code, reason = "it is a program")]
 #[path = "../../released/library/bank.rs"]
 mod bank;
+#[expect(dead_code, reason = "it is a program")]
+#[path = "../../released/library/bank_with_fee.rs"]
+mod bank_with_fee;
 #[expect(dead_code, reason = "it is a program")]
 #[path = "../../released/library/client.rs"]
 mod client;
@@ -27,20 +30,11 @@ mod client;
 #[path = "../../released/library/count_keys.rs"]
 mod count_keys;
 #[expect(dead_code, reason = "it is a program")]
-#[path = "../../released/library/last_outcome.rs"]
-mod last_outcome;
+#[path = "../../released/library/explore.rs"]
+mod explore;
 #[expect(dead_code, reason = "it is a program")]
 #[path = "../../released/library/lease.rs"]
 mod lease;
-#[allow(dead_code, deprecated, reason = "names of 0.1 keep working")]
-#[path = "../../released/library/names.rs"]
-mod names;
-#[expect(dead_code, reason = "it is a program")]
-#[path = "../../released/library/service.rs"]
-mod service;
-#[allow(deprecated, reason = "names of 0.1 keep working")]
-#[path = "../../released/library/types.rs"]
-mod types;
 
 /// Heading in the list of commands for the flags that all of them accept.
 const EVERY: &str = "every command";

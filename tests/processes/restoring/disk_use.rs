@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use raftctl::storage::layout::set_keep_logs_bytes;
+use raftctl_storage::layout::set_keep_logs_bytes;
 
 use crate::common::{Home, SmallDisk, copy, noise, wait_until};
 

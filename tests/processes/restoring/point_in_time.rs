@@ -9,11 +9,11 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, SystemTime};
 
-use raftctl::inspect::log::Source;
-use raftctl::inspect::moment::{Search, check_other_clock};
-use raftctl::raft::Index;
-use raftctl::storage::segment::SEGMENT_HEADER_BYTES;
-use raftctl::storage::snapshot_file;
+use raftctl_inspect::log::Source;
+use raftctl_inspect::moment::{Search, check_other_clock};
+use raftctl_raft::Index;
+use raftctl_storage::segment::SEGMENT_HEADER_BYTES;
+use raftctl_storage::snapshot_file;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
@@ -204,7 +204,7 @@ fn the_date_of_a_snapshot_file_selects_a_state_only_as_a_last_resort_and_with_a_
     home.ok(&["cluster", "stop"]);
     // As if the clock of n2 had been behind when it joined.
     let [n1, n2] = ["n1", "n2"].map(|node| home.0.path().join("demo/nodes").join(node));
-    let snapshots = raftctl::storage::layout::snapshot_dir(&n2.join("data"));
+    let snapshots = raftctl_storage::layout::snapshot_dir(&n2.join("data"));
     for file in fs::read_dir(snapshots).expect("it has joined with a snapshot") {
         let file = fs::File::open(file.expect("it can be listed").path()).expect("it can be opened");
         file.set_modified(SystemTime::now() - Duration::from_secs(3_600)).expect("it is ours");
@@ -277,7 +277,7 @@ fn a_backup_leads_to_a_revision_of_etcdctl_that_is_lower_than_its_last_index() {
     home.ok(&["delete", "mode"]);
     home.ok(&["cluster", "stop"]);
     let node = home.0.path().join("demo/nodes/n1");
-    for file in fs::read_dir(raftctl::storage::layout::snapshot_dir(&node.join("data"))).expect("it is there") {
+    for file in fs::read_dir(raftctl_storage::layout::snapshot_dir(&node.join("data"))).expect("it is there") {
         fs::remove_file(file.expect("it can be listed").path()).expect("it is there");
     }
     home.ok(&["snapshot", "save", text(&result), "--at", &at, "--from", text(&backup), text(&node)]);

@@ -51,7 +51,7 @@ fn a_new_cluster_continues_with_the_data_of_two_from_five_nodes_and_the_old_one_
     let unasked = home.run(&["recover", "apply", text(&plan), "--data-dir", text(&n2)]);
     assert_eq!(unasked.status.code(), Some(2), "no user has confirmed it");
     home.ok(&["recover", "apply", text(&plan), "--data-dir", text(&n2), "--dry-run"]);
-    let address = raftctl::storage::layout::NodeFile::read(&n2).expect("n2 has its file").listen;
+    let address = raftctl_storage::layout::NodeFile::read(&n2).expect("n2 has its file").listen;
     let holder = std::net::UdpSocket::bind(address).expect("n2 is stopped");
     let taken = home.run(&["recover", "apply", text(&plan), "--data-dir", text(&n2), "--yes"]);
     assert!(said(&taken).contains("E0210") && said(&taken).contains("n2/node.yaml"), "{}", said(&taken));

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use raftctl::cli::help;
+use raftctl_cli::help;
 
 use crate::common::{Home, Ran, assert_recorded, isolate_shell, raftctl, replay, results};
 

@@ -1,4 +1,4 @@
-//! A bank that raftctl keeps in step on all nodes. This program is a whole raftctl, whose nodes run the bank:
+//! A bank on all nodes of a cluster. This program has all commands of raftctl, and its nodes run the bank:
 //!
 //!     cargo run --example bank -- cluster up -d
 //!     cargo run --example bank -- call '{"open": "ann", "with": 100}'
@@ -19,8 +19,11 @@ struct Bank {
 impl Program for Bank {
     fn apply(&mut self, call: Call) -> Result<Value, Error> {
         let request = &call.request;
-        let name = |field: &str| request[field].as_str().ok_or(format!("`{field}` is missing"));
-        let amount = |field: &str| request[field].as_u64().ok_or(format!("`{field}` is no amount"));
+        let name = |field: &str| request[field].as_str().ok_or_else(|| format!("`{field}` is missing"));
+        let amount = |field: &str| match request[field].as_u64() {
+            Some(amount @ 0..=0xffff_ffff) => Ok(amount), // So small that no sum overflows.
+            _ => Err(format!("`{field}` is no amount")),
+        };
         if request["open"].is_string() {
             let (name, with) = (name("open")?, amount("with")?);
             let balance = self.balance.entry(name.to_owned()).or_default();
@@ -28,8 +31,8 @@ impl Program for Bank {
             return Ok(json!(balance));
         }
         let (amount, from, to) = (amount("move")?, name("from")?, name("to")?);
-        let giver = self.balance.get_mut(from).ok_or(format!("{from} has no account"))?;
-        let rest = giver.checked_sub(amount).ok_or(format!("{from} has {giver}"))?;
+        let giver = self.balance.get_mut(from).ok_or_else(|| format!("{from} has no account"))?;
+        let rest = giver.checked_sub(amount).ok_or_else(|| format!("{from} has {giver}"))?;
         *giver = rest;
         *self.balance.entry(to.to_owned()).or_default() += amount;
         Ok(json!(rest))

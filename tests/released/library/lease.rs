@@ -20,11 +20,11 @@ const LEASE: LeaseId = LeaseId(42);
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let words: Vec<String> = std::env::args().collect();
-    let [_, address, identity, seconds @ ..] = words.as_slice() else {
+    let arguments: Vec<String> = std::env::args().collect();
+    let [_, address, identity, seconds @ ..] = arguments.as_slice() else {
         return Err("usage: lease HOST:PORT IDENTITY [SECONDS]".into());
     };
-    let seconds = seconds.first().map_or(Ok(10), |word| word.parse::<u64>())?;
+    let seconds = seconds.first().map_or(Ok(10), |seconds| seconds.parse::<u64>())?;
     let identity = Identity::load(Path::new(identity))?;
     let endpoint = identify(identity.clone(), address, TIMEOUT).await?;
     let cluster = identity.cluster();

@@ -137,7 +137,7 @@ impl Args {
 
     fn scratch_dir(&self) -> Result<TemporaryDirectory, Failure> {
         match self.is_printed() {
-            true => raftctl_hosts::scratch_directory(),
+            true => raftctl_cluster::file_failures::scratch_directory(),
             false => TemporaryDirectory::for_data(&self.file).map_err(|error| unwritable(&self.file, &error)),
         }
     }

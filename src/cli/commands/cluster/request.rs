@@ -172,7 +172,7 @@ fn inherited_settings(file: &Spec, backup: &Backup) -> Result<Settings, Failure>
 
 /// Also gives the backup the digest of its file, by which an interrupted restore is recognised.
 fn save_for_hosts(backup: &mut Backup) -> Result<(PathBuf, TemporaryDirectory), Failure> {
-    let scratch = raftctl_hosts::scratch_directory()?;
+    let scratch = raftctl_cluster::file_failures::scratch_directory()?;
     let path = scratch.path().join("backup.snap");
     backup.loaded.meta =
         write_backup(&path, backup.cluster_id, &backup.loaded).map_err(|error| unwritable(&path, &error))?;

@@ -56,7 +56,6 @@ impl From<Survivor> for ScanWithIds {
 }
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
-#[non_exhaustive]
 pub enum Preferred {
     Archive,
     Survivor,

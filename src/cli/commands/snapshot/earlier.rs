@@ -7,10 +7,10 @@ use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::takeover::list_of_clients;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
-use raftctl_node::wall_ms;
 use raftctl_recovery::earlier_state::{ChosenState, ProgramUse, handovers_in, in_archive, in_directories};
 use raftctl_storage::snapshot_file::label::{BackupLabel, mark_unverified};
 use raftctl_storage::snapshot_file::write_backup;
+use raftctl_system::clock::wall_ms;
 
 use super::save::{SaveArgs, end_rescue, print_file, publish_at};
 use crate::Context;

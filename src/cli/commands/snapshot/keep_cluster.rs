@@ -38,7 +38,6 @@ Use this if `status` reports that another archive has writes that the cluster la
 replaced the cluster by mistake (E0769). It shows the newest of those writes, and asks. A restore then chooses this
 cluster, until the other archive gets further writes. Clients that the other cluster has revoked are revoked here too.
 A replaced cluster serves keys again, even if the store is gone. A predecessor's archive expires after `backup.keep`.")]
-#[non_exhaustive]
 pub struct KeepClusterArgs {
     /// Cluster file with a section `backup:`
     #[arg(value_name = "FILE", value_hint = clap::ValueHint::FilePath)]

@@ -10,7 +10,7 @@ use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::ClientNames;
 use raftctl_kv::api::clients::LOCAL_ADMIN;
 use raftctl_node::client_faults::{ClientFault, ClientFaultFiles, ClientFaultKind};
-use raftctl_node::wall_ms;
+use raftctl_system::clock::wall_ms;
 
 use super::faults::{id_of, is_paused};
 use super::{NodeOutcome, context_of, etcd_endpoints, outcomes};

@@ -265,9 +265,7 @@ pub fn deletion_elsewhere(nodes: &[LocalNode]) -> String {
 /// Waits until a node that the cluster has removed is down, and deletes its data with `purge`.
 pub fn retire(context: &Context, node: &LocalNode, purge: bool) -> Result<(), Failure> {
     let printer = ProgressPrinter::new(context);
-    Ok(stop::retire(node, purge, |dir| raftctl_hosts::former_member::give_up_keys(dir, true), &|progress| {
-        printer.print(progress)
-    })?)
+    Ok(stop::retire(node, purge, &|progress| printer.print(progress))?)
 }
 
 /// Prints where the data of removed nodes still is, for a user who wants such data deleted: an earlier command may have

@@ -8,7 +8,7 @@ use raftctl_cluster::local::{LocalCluster, LocalNode};
 use raftctl_cluster::spec::{self, Source, Spec};
 use raftctl_cluster::temporary::{self, TemporaryCluster as Library};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_node::wall_ms;
+use raftctl_system::clock::wall_ms;
 
 use super::variables::{self, Variable};
 use super::{ProgressPrinter, context_of, start_failure, wait_until_ready};

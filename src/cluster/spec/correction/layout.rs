@@ -3,7 +3,7 @@
 
 use std::net::IpAddr;
 
-use raftctl_transport::host_names::is_loopback;
+use raftctl_net::host_names::is_loopback;
 use serde_yaml::{Mapping, Value};
 
 use super::super::locate::Step;

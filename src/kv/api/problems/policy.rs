@@ -7,7 +7,6 @@ use super::{Problem, Severity};
 
 /// A check or an operation that a problem can block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Gate {
     /// `status --check`.
     Check,
@@ -29,7 +28,6 @@ pub enum Gate {
 
 /// The consequences of the problems with one code.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Policy {
     pub code: Code,
     /// The lowest severity at which the problem blocks anything.
@@ -40,7 +38,6 @@ pub struct Policy {
 
 /// How Prometheus sees a problem. Nodes report their warnings and errors in the metric `raftctl_problem`.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub enum Alert {
     /// The problem is only ever a note.
     Silent,
@@ -54,7 +51,6 @@ pub enum Alert {
 
 /// An alert on `raftctl_problem`.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct AlertRule {
     pub name: &'static str,
     /// How long the problem must last, as Prometheus writes it.

@@ -42,7 +42,6 @@ impl Buckets for BoltReader<'_> {
 
 /// Why a file cannot be read.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum BoltError {
     #[error(transparent)]
     Io(#[from] io::Error),

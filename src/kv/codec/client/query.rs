@@ -17,7 +17,6 @@ use crate::state_machine::{
 
 /// A query, with the state that it must see.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Question {
     pub query: StoreQuery,
     pub consistency: Consistency,

@@ -55,7 +55,6 @@ pub fn decode_config_of_snapshot(payload: &[u8]) -> Result<(Config, Settings, Of
 
 /// What a backup says about itself. The snapshots of nodes have no label. Times are in milliseconds since 1970.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct BackupLabel {
     /// Name of the cluster; none if the source of the backup did not have it.
     pub cluster: Option<String>,

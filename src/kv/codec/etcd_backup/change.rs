@@ -9,7 +9,6 @@ use super::{DELETION_MARK, FINISHED_COMPACTION, LeaseMessage, revision_bytes};
 
 /// A change that etcd has applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct StoredChange<'a> {
     /// The revision, and the number of the change in it.
     pub at: (u64, u64),

@@ -13,7 +13,6 @@ const NO_SPACE: u64 = 1;
 const MEMBERS_MAX: usize = 1_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct MemberFacts {
     /// Index of the last entry that was applied.
     pub applied: u64,
@@ -33,7 +32,6 @@ pub struct MemberFacts {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct StoredMember {
     pub id: u64,
     /// Name and addresses as JSON.

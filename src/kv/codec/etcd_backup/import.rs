@@ -26,7 +26,6 @@ const REVISION_FIRST: u64 = 1;
 
 /// The content of a backup.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Imported {
     /// The state as of etcd's newest revision.
     pub image: Image,
@@ -36,7 +35,6 @@ pub struct Imported {
 
 /// Why a file is not a backup of etcd.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum EtcdBackupError {
     #[error(transparent)]
     File(#[from] BoltError),

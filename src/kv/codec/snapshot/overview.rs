@@ -8,7 +8,6 @@ use crate::state_machine::{Entry, EtcdRevisions, LeaseId, MapFacts, ProgramState
 
 /// What an image holds, in numbers.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Overview {
     /// Index of the last entry that was applied.
     pub applied: u64,

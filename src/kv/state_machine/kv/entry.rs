@@ -63,7 +63,6 @@ impl Entry {
         self.number(VERSION_AT)
     }
 
-    #[doc(hidden)]
     pub fn build(scratch: &mut Vec<u8>, history: [u64; 3], key: &[u8], value: &[u8]) -> Entry {
         Entry::restored(scratch, history, key, value, LeaseId::NONE)
     }
@@ -75,7 +74,6 @@ impl Entry {
     }
 
     /// A copy with this value in place of its own.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_value(&self, scratch: &mut Vec<u8>, value: &[u8]) -> Entry {
         let history = [self.created(), self.revision(), self.version()];

@@ -22,7 +22,6 @@ pub struct Importing {
 
 /// Why a change cannot follow the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum ImportError {
     #[error("a change at revision {revision} follows one at {last}")]
     Order { revision: u64, last: u64 },

@@ -25,7 +25,6 @@ impl KeyValueMap {
     }
 
     /// Whether a request may delete, read or compare more keys than `keys_max` by their range or their lease.
-    #[doc(hidden)]
     pub fn concerns_more_keys_than(&self, request: &StoreRequest, keys_max: usize) -> bool {
         let enough = keys_max.saturating_add(1);
         match request {

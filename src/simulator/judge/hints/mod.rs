@@ -23,7 +23,6 @@ type Clue<'a> = &'a dyn Fn(&Step) -> Option<String>;
 
 /// A turn that the student should look at.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Place {
     pub turn: Turn,
     /// Why it matters, in sentences.

@@ -4,7 +4,6 @@ use crate::judge::Promise;
 
 /// A kind of failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Topic {
     Broken(Promise),
     Exited,

@@ -12,7 +12,6 @@ const TURN_BYTES_MAX: usize = 2 << 20;
 
 /// One input of a node, and the lines that it printed for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Turn {
     pub node: usize,
     pub input: String,

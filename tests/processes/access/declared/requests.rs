@@ -1,6 +1,6 @@
 //! Every kind of request on every protocol, for every kind of client.
 
-use raftctl::etcd::meaning::{Concerns, METHODS};
+use raftctl_etcd_protocol::{Concerns, METHODS};
 
 use super::company::define_company;
 use super::{set_addresses, shell_with_file};

@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::PathBuf;
 
-use raftctl::state_machine::InjectedDamage;
-use raftctl::storage::{layout, snapshot_file};
+use raftctl_kv::state_machine::InjectedDamage;
+use raftctl_storage::{layout, snapshot_file};
 use serde_json::Value;
 
 use super::{Prometheus, series};

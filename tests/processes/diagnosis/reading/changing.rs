@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read as _};
 use std::sync::{Arc, Mutex};
 
-use raftctl::inspect::extent::Extent;
-use raftctl::inspect::reader::{ALL, Event, Reader};
-use raftctl::raft::SnapshotMeta;
-use raftctl::storage::disk::{Disk, DiskFile, RealDisk};
-use raftctl::storage::reader::Item;
+use raftctl_inspect::extent::Extent;
+use raftctl_inspect::reader::{ALL, Event, Reader};
+use raftctl_raft::SnapshotMeta;
+use raftctl_storage::disk::{Disk, DiskFile, RealDisk};
+use raftctl_storage::reader::Item;
 
 use super::*;
 

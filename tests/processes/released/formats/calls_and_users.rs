@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use raftctl::codec::Entry;
-use raftctl::codec::entry::user_of;
-use raftctl::inspect::log::Source;
-use raftctl::inspect::replay::{Begin, Replay, ReplayError, Step};
-use raftctl::raft::Index;
-use raftctl::state_machine::{Permission, ProgramAnswer, ProgramDecision, Role, StateMachine, StoreRequest, User};
+use raftctl_inspect::log::Source;
+use raftctl_inspect::replay::{Begin, Replay, ReplayError, Step};
+use raftctl_kv::codec::Entry;
+use raftctl_kv::codec::entry::user_of;
+use raftctl_kv::state_machine::{Permission, ProgramAnswer, ProgramDecision, Role, StateMachine, StoreRequest, User};
+use raftctl_raft::Index;
 use serde_json::{Value, json};
 
 use super::folders;

@@ -4,8 +4,8 @@
 use std::fs;
 use std::path::Path;
 
-use raftctl::inspect::bundle;
-use raftctl::inspect::log::Source;
+use raftctl_inspect::bundle;
+use raftctl_inspect::log::Source;
 use serde_json::{Map, Value};
 
 use super::{calls_and_users, folders};

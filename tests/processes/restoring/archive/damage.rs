@@ -2,10 +2,10 @@
 
 use std::os::unix::fs::FileExt as _;
 
-use raftctl::codec::checks::{CheckRecord, DistrustedRange};
-use raftctl::raft::Index;
-use raftctl::storage::check_record;
-use raftctl::storage::disk::RealDisk;
+use raftctl_kv::codec::checks::{CheckRecord, DistrustedRange};
+use raftctl_raft::Index;
+use raftctl_storage::check_record;
+use raftctl_storage::disk::RealDisk;
 
 use super::*;
 
@@ -57,7 +57,7 @@ fn an_unverified_backup_says_so_and_displaces_no_other() {
     site.ok("mkdir kept; raftctl snapshot save kept --keep 2; raftctl snapshot save kept --keep 2");
     let listed = site.ok("ls kept/*");
     let (verified, marked) = listed.trim().split_once('\n').unwrap();
-    raftctl::storage::snapshot_file::label::mark_unverified(&site.path(marked)).unwrap();
+    raftctl_storage::snapshot_file::label::mark_unverified(&site.path(marked)).unwrap();
     site.ok(&format!("raftctl snapshot save kept --keep 2 && test -e {verified}"));
 }
 

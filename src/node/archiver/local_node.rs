@@ -7,27 +7,28 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 use std::{io, thread};
 
+use raftctl_archive::folder::Folder;
+use raftctl_archive::rules::archiver::Node;
+use raftctl_archive::rules::chain::{Point, records};
+use raftctl_archive::rules::changes::Changes;
+use raftctl_archive::rules::names::Snapshot;
+use raftctl_archive::rules::{ArchiveError, Head, Result};
+use raftctl_archive::store::unusable;
 use raftctl_kv::api::{Answer, Consistency};
-use raftctl_node::{ArchiverSetup, wall_ms};
 use raftctl_observe::Level;
 use raftctl_raft::{Config, ENTRY_VERSION_OF_DECLARATIONS, Index, LogId, SnapshotMeta};
 use raftctl_storage::disk::RealDisk;
 use raftctl_storage::log_tail::LogTail;
 use raftctl_storage::snapshot_file::comparison::Comparison;
 use raftctl_storage::{check_record, layout, snapshot_file};
+use raftctl_system::clock::wall_ms;
 use raftctl_transport::identity::{FormerStore, Handover, Position, access_digest};
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 
 use super::former_stores::FormerStores;
-use crate::background::Task;
-use crate::folder::Folder;
-use crate::rules::archiver::Node;
-use crate::rules::chain::{Point, records};
-use crate::rules::changes::Changes;
-use crate::rules::names::Snapshot;
-use crate::rules::{ArchiveError, Head, Result};
-use crate::store::unusable;
+use crate::archiver::background::Task;
+use crate::backup::ArchiverSetup;
 
 pub(super) const OBJECT_BYTES: u64 = 4 << 20;
 

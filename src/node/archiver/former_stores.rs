@@ -5,16 +5,16 @@
 
 use std::time::{Duration, Instant};
 
-use raftctl_node::ArchiverSetup;
+use raftctl_archive::access::Access;
+use raftctl_archive::folder::FolderName;
+use raftctl_archive::rules::{ArchiveError, Result};
+use raftctl_archive::store::{add_former_stores, is_same_folder, split_options};
 use raftctl_observe::Level;
 use raftctl_storage::layout::{self, files};
 use raftctl_transport::identity::FormerStore;
 
-use crate::access::Access;
-use crate::background::Task;
-use crate::folder::FolderName;
-use crate::rules::{ArchiveError, Result};
-use crate::store::{add_former_stores, is_same_folder, split_options};
+use crate::archiver::background::Task;
+use crate::backup::ArchiverSetup;
 
 /// The pause after a failed attempt doubles between these.
 const PAUSE_MIN: Duration = Duration::from_secs(1);

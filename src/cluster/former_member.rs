@@ -17,9 +17,9 @@ pub fn give_up_keys(dir: &Path, was_removed: bool) -> io::Result<()> {
     let config = stored_state::read(dir).config.map(|(_, config)| config);
     let node = FormerMember { dir, config: config.as_ref(), is_committed: false, was_removed };
     // The caller may be inside a runtime, which cannot run another one.
+    let ask = || tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(give_up(node));
     std::thread::scope(|scope| {
-        let asking = std::thread::Builder::new().spawn_scoped(scope, || crate::block_on(give_up(node)))?;
-        let ended = asking.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-        ended.map_err(|failure| io::Error::other(failure.to_string()))?.map(drop)
+        let asking = std::thread::Builder::new().spawn_scoped(scope, ask)?;
+        asking.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)).map(drop)
     })
 }

@@ -6,14 +6,13 @@
 use std::io;
 use std::path::Path;
 
+use raftctl_archive::rules::names::{Name, Snapshot};
+use raftctl_archive::rules::{Objects, Result};
+use raftctl_archive::store::unusable;
 use raftctl_raft::Index;
 use raftctl_storage::check_record;
 use raftctl_storage::disk::{self, RealDisk};
 use raftctl_storage::layout::files::UPLOADS;
-
-use crate::rules::names::{Name, Snapshot};
-use crate::rules::{Objects, Result};
-use crate::store::unusable;
 
 const UPLOADS_MAX: usize = 256;
 
@@ -57,11 +56,11 @@ fn write(data_dir: &Path, uploads: &[Snapshot]) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use raftctl_archive::folder::Folder;
+    use raftctl_archive::rules::ArchiveError;
     use raftctl_kv::codec::checks::{CheckRecord, DistrustedRange};
 
     use super::*;
-    use crate::folder::Folder;
-    use crate::rules::ArchiveError;
 
     #[test]
     fn the_samples_of_an_upload_and_of_its_withdrawal_open() {

@@ -8,11 +8,10 @@ use std::collections::BTreeMap;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::Instant;
 
+use raftctl_archive::folder::Folder;
+use raftctl_archive::rules::names::{Name, Place};
+use raftctl_archive::rules::{ArchiveError, Objects, Page, Result};
 use raftctl_system::threads::Threads;
-
-use crate::folder::Folder;
-use crate::rules::names::{Name, Place};
-use crate::rules::{ArchiveError, Objects, Page, Result};
 
 /// Number of rounds after which the maintenance no longer wants a result that it has not asked for.
 const ROUNDS_KEPT: u64 = 30;

@@ -1,5 +1,6 @@
 //! Runs the archiver on a thread of a node, while that node leads.
 
+mod background;
 mod former_stores;
 mod local_node;
 mod rivals;
@@ -11,12 +12,21 @@ use std::sync::Arc;
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
+use raftctl_archive::access::Access;
+use raftctl_archive::folder::{Folder, FolderName};
+use raftctl_archive::rules::archiver::{Archiver, Committed, Policy};
+use raftctl_archive::rules::catalog::gaps;
+use raftctl_archive::rules::end::missing_change;
+use raftctl_archive::rules::follower::Follower;
+use raftctl_archive::rules::{ArchiveError, Head, Result};
+use raftctl_archive::seal::Keys;
+use raftctl_archive::store::{is_same_store, runtime};
 use raftctl_kv::api::problems::{BACKUP_DAMAGED, BACKUP_STALLED};
 use raftctl_kv::api::{Consistency, NodeStatus};
-use raftctl_node::{ArchiverReport, ArchiverSetup, FinalState, StartCheck, StateQueryError, wall_ms};
 use raftctl_observe::Level;
 use raftctl_raft::Term;
 use raftctl_storage::layout;
+use raftctl_system::clock::wall_ms;
 use raftctl_system::threads::Threads;
 use tokio::runtime::Runtime;
 
@@ -24,16 +34,10 @@ use self::former_stores::FormerStores;
 use self::local_node::{LocalNode, NO_LEADER_FIX, OBJECT_BYTES};
 use self::rivals::RivalWatch;
 use self::successor::{Look, SuccessorWatch};
-use crate::access::Access;
-use crate::background::{Background, Task};
-use crate::folder::{Folder, FolderName};
-use crate::rules::archiver::{Archiver, Committed, Policy};
-use crate::rules::catalog::gaps;
-use crate::rules::end::missing_change;
-use crate::rules::follower::Follower;
-use crate::rules::{ArchiveError, Head, Result};
-use crate::seal::Keys;
-use crate::store::{is_same_store, runtime};
+use crate::StateQueryError;
+use crate::archiver::background::{Background, Task};
+use crate::backup::{ArchiverReport, ArchiverSetup, FinalState};
+use crate::old_volume::StartCheck;
 
 /// Time from one upload to the next.
 const INTERVAL: Duration = Duration::from_secs(1);

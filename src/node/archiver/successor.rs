@@ -5,21 +5,23 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use raftctl_node::{ArchiverSetup, Replacement, wall_ms};
+use raftctl_archive::access::Access;
+use raftctl_archive::folder::FolderName;
+use raftctl_archive::rules::chain::records;
+use raftctl_archive::rules::changes::{Changes, Record};
+use raftctl_archive::rules::{ArchiveError, Head, Result, lineage};
+use raftctl_archive::store::unusable;
 use raftctl_raft::{Config, ENTRY_VERSION_OF_SUCCESSION, Index};
 use raftctl_storage::layout;
 use raftctl_storage::log_tail::LogTail;
+use raftctl_system::clock::wall_ms;
 use raftctl_transport::identity::{Position, access_digest};
 use tokio::sync::watch;
 
 use super::local_node::OBJECT_BYTES;
-use crate::access::Access;
-use crate::background::Task;
-use crate::folder::FolderName;
-use crate::rules::chain::records;
-use crate::rules::changes::{Changes, Record};
-use crate::rules::{ArchiveError, Head, Result, lineage};
-use crate::store::unusable;
+use crate::archiver::background::Task;
+use crate::backup::ArchiverSetup;
+use crate::replaced::Replacement;
 
 /// The pause after a look doubles between these.
 const PAUSE_MIN: Duration = Duration::from_secs(5);

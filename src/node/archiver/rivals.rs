@@ -2,14 +2,14 @@
 
 use std::time::{Duration, Instant};
 
+use raftctl_archive::access::Access;
+use raftctl_archive::rules::lineage::{Family, FolderFacts};
+use raftctl_archive::rules::{ArchiveError, lineage};
 use raftctl_kv::api::problems::{ARCHIVES_UNCOMPARED, OTHER_ARCHIVE, Problem, Severity};
 use raftctl_raft::{ClusterId, Index};
 use raftctl_transport::identity::KeepRequest;
 
-use crate::access::Access;
-use crate::background::Task;
-use crate::rules::ArchiveError;
-use crate::rules::lineage::{self, Family, FolderFacts};
+use crate::archiver::background::Task;
 
 /// The pause after a look doubles between these, because a second restore most likely begins with the first.
 const PAUSE_MIN: Duration = Duration::from_secs(5);
