@@ -28,7 +28,7 @@ MDBOOK_VERSION = "0.5.2"
 
 SUMMARY = "docs/SUMMARY.md"
 COMMANDS = "docs/reference/commands.md"
-ERRORS = "src/cli/text/catalogue/errors.md"
+ERRORS = "src/cli_shared/text/catalogue/errors.md"
 
 # The laboratory's place in the site, and the pages that begin with a link to it.
 LABORATORY = "laboratory.html"

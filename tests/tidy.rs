@@ -34,9 +34,8 @@ const PAGES_ABOUT_CODE: &[&str] = &[
 const MODULE_LAYERS: &[&[&str]] =
     &[&["state_machine", "read_cost", "watchers", "api", "codec"], &["sim", "judge", "learn"]];
 
-/// The folders of `src/cli/`, from the lowest layer up. Each uses only those before it.
-const CLI_LAYERS: &[&str] =
-    &["text", "base", "terminal", "processes", "targets", "connection", "local", "hosts", "commands", "entry"];
+/// The folders of `src/cli_shared/`, from the lowest layer up. Each uses only those before it.
+const CLI_LAYERS: &[&str] = &["text", "base", "terminal", "processes", "targets", "connection", "local", "hosts"];
 
 /// Modules, and folders of modules, that may not use clocks, files, sockets, threads, random numbers or unordered maps.
 const PURE: &[&str] = &[
@@ -97,15 +96,11 @@ const SYSTEM_WORDS: &[&str] = &[
     "f_type",
 ];
 
-/// Commands that are short forms of another one: the file, the other command, and the reason.
-const SHORT_FORMS: &[(&str, &str, &str)] =
-    &[("commands::cluster::status", "commands::status", "it is `raftctl status` for a cluster on this machine")];
-
 /// Maximum number of fields of a struct in `replica`.
 const REPLICA_FIELDS_MAX: usize = 12;
 
-/// Structs of `replica` that have more fields, and keep them because they are public and released.
-const RELEASED_LARGE_STRUCTS: &[&str] = &["Limits", "Outputs"];
+/// Structs of `replica` that have more fields, because they only carry values to or from the node.
+const LARGE_STRUCTS: &[&str] = &["Limits", "Outputs"];
 
 /// The crates whose code runs beside the event loop of a node.
 const CRATES_OF_A_NODE: &[&str] = &[
@@ -177,6 +172,15 @@ fn no_crate_has_an_alias() {
         }
     }
     assert_none("crates that are imported under another name", &wrong);
+}
+
+/// The groups of commands are compiled side by side, and an edit to one command rebuilds only its group.
+#[test]
+fn no_group_of_commands_uses_another_one() {
+    let is_group = |path: &Path| is_of_command_line(path) && !path.starts_with("cli");
+    let mut uses = lines_with(&["raftctl_cli"], is_group);
+    uses.retain(|line| !line.contains("raftctl_cli_shared"));
+    assert_none("groups of commands that use another one", &uses);
 }
 
 /// Cargo would accept any new dependency, and every application would then compile it.
@@ -280,16 +284,17 @@ fn only_the_loop_acts() {
     let steps = [".act(", "carry_out::carry_out", "rolling::", "steps::changes"];
     assert_none(
         "steps outside the loop",
-        &lines_with(&steps, |path| ["backends", "cli", "hosts"].iter().any(|name| path.starts_with(name))),
+        &lines_with(&steps, |path| {
+            is_of_command_line(path) || ["backends", "hosts"].iter().any(|name| path.starts_with(name))
+        }),
     );
     let changes =
         ["Request::Prepare", "Request::Save(", "Request::Start", "Request::Stop", "Request::Remove", "hosts::act"];
-    let is_judged = |path: &Path| path.starts_with("cli");
-    assert_none("backends in the command line", &lines_with(&["Backend for "], is_judged));
-    assert_none("changes of hosts outside the loop", &lines_with(&changes, is_judged));
+    assert_none("backends in the command line", &lines_with(&["Backend for "], is_of_command_line));
+    assert_none("changes of hosts outside the loop", &lines_with(&changes, is_of_command_line));
     let processes =
         ["clusters::start(", "stop::stop(", "stop_cluster(", "remove_cluster(", "start_and_wait(", "applied::save"];
-    let is_judged = |path: &Path| path.starts_with("cli/commands/cluster");
+    let is_judged = |path: &Path| path.starts_with("cli_run/cluster");
     assert_none("changes of this machine outside the loop", &lines_with(&processes, is_judged));
 }
 
@@ -339,7 +344,7 @@ fn the_replica_has_its_methods_in_one_file_and_no_large_struct() {
             let body = lines.map(str::trim).take_while(|line| *line != "}");
             let fields: Vec<&str> = body.filter(|line| !line.starts_with("//") && line.contains(": ")).collect();
             structs += 1;
-            if fields.len() > REPLICA_FIELDS_MAX && !RELEASED_LARGE_STRUCTS.contains(&name) {
+            if fields.len() > REPLICA_FIELDS_MAX && !LARGE_STRUCTS.contains(&name) {
                 wrong.push(format!("{shown}: {name} has {} fields", fields.len()));
             }
             let is_whole_or_part =
@@ -381,8 +386,10 @@ fn handlers_of_the_etcd_api_get_keys_only_with_a_check_of_rights() {
 /// Only that file checks whether a signal is ignored. `lock` also waits for SIGCHLD.
 #[test]
 fn commands_handle_signals_in_one_file() {
-    let allowed = ["src/cli/processes/signals.rs", "src/cli/commands/lock/family.rs"].map(Path::new);
-    let handles = |source: &Source| source.module == "cli" && production(&source.text).contains("tokio::signal");
+    let allowed = ["src/cli_shared/processes/signals.rs", "src/cli_data/lock/family.rs"].map(Path::new);
+    let handles = |source: &Source| {
+        is_of_command_line(inside(&source.path)) && production(&source.text).contains("tokio::signal")
+    };
     let wrong = sources().into_iter().filter(|source| handles(source) && !allowed.contains(&&*source.path));
     assert_none(
         "signal handlers outside signals.rs",
@@ -391,27 +398,13 @@ fn commands_handle_signals_in_one_file() {
 }
 
 #[test]
-fn files_that_commands_share_name_no_command() {
-    let mut wrong = Vec::new();
-    let is_shared =
-        |path: &Path| !path.starts_with("src/cli/commands") && path != Path::new("src/cli/entry/command_list.rs");
-    for source in sources().into_iter().filter(|one| one.module == "cli" && is_shared(&one.path)) {
-        for (number, line) in code_lines(&source.text).filter(|(_, line)| line.contains("commands::")) {
-            wrong.push(format!("{}:{number}: {}", source.path.display(), line.trim()));
-        }
-    }
-    assert_none("shared files of the command line that name a command", &wrong);
-}
-
-#[test]
 fn files_that_commands_share_use_only_lower_layers() {
     let place = |folder: &str| CLI_LAYERS.iter().position(|known| *known == folder);
     let mut wrong = Vec::new();
-    for source in sources().into_iter().filter(|source| source.module == "cli") {
-        let inner = source.path.strip_prefix("src/cli").expect("the command line lies there");
+    for source in sources().into_iter().filter(|source| source.module == "cli_shared") {
+        let inner = source.path.strip_prefix("src/cli_shared").expect("the command line lies there");
         let (folder, shown) = (inner.iter().next().expect("files have names").to_string_lossy(), source.path.display());
-        // Commands such as `man` and `shell` read the list of all commands.
-        if ["lib.rs", "commands"].contains(&&*folder) {
+        if folder == "lib.rs" {
             continue;
         }
         let Some(own) = place(&folder) else {
@@ -427,13 +420,10 @@ fn files_that_commands_share_use_only_lower_layers() {
 #[test]
 fn the_files_of_a_layer_use_each_other_in_one_direction() {
     let mut uses: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for source in sources().into_iter().filter(|source| source.module == "cli") {
+    for source in sources().into_iter().filter(|source| source.module == "cli_shared") {
         let path = source.path.with_extension("");
         let parts: Vec<_> = path.iter().skip(2).map(|part| part.to_string_lossy()).collect();
         let [layer, file, deeper @ ..] = parts.as_slice() else { continue };
-        if layer == "commands" {
-            continue;
-        }
         let text = production(&source.text);
         let mut used = named_below(&format!("crate::{layer}::"), text);
         if deeper.is_empty() || deeper == ["mod"] {
@@ -468,11 +458,7 @@ fn named_below(root: &str, text: &str) -> BTreeSet<String> {
             let name =
                 path.trim_matches(|c: char| c.is_whitespace() || c == '{').split("::").next().unwrap_or_default();
             let name: String = name.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
-            named.insert(match name.as_str() {
-                "Context" => "terminal".to_owned(),
-                "Cli" | "Command" => "entry".to_owned(),
-                _ => name,
-            });
+            named.insert(if name == "Context" { "terminal".to_owned() } else { name });
         }
     }
     named
@@ -481,13 +467,12 @@ fn named_below(root: &str, text: &str) -> BTreeSet<String> {
 /// Advice must contain each command as a value of `raftctl(…)`: printers add options such as `--cluster` only to those.
 #[test]
 fn advice_names_commands_as_values() {
-    let commands = fs::read_dir(root().join("src/cli/commands")).expect("there are commands");
-    let names = commands.map(|entry| entry.expect("folders can be listed").file_name().to_string_lossy().into_owned());
-    let lines: Vec<String> = names.map(|name| format!("raftctl {} ", name.trim_end_matches(".rs"))).collect();
+    let modules = uses_of_commands().into_keys();
+    let lines: BTreeSet<String> = modules.map(|module| format!("raftctl {} ", command_of(&module))).collect();
     let mut wrong = Vec::new();
-    for source in
-        sources().into_iter().filter(|source| ["admin", "backends", "cli", "hosts"].contains(&&*source.module))
-    {
+    for source in sources().into_iter().filter(|source| {
+        is_of_command_line(inside(&source.path)) || ["admin", "backends", "hosts"].contains(&&*source.module)
+    }) {
         let code = code_lines(production(&source.text)).map(|(_, line)| line).collect::<Vec<_>>().join("\n");
         for advice in [".fix(", ".next_step("].iter().flat_map(|start| code.split(start).skip(1)) {
             let mut depth = 1;
@@ -509,10 +494,7 @@ fn advice_names_commands_as_values() {
 fn no_command_uses_another_one() {
     let mut wrong = Vec::new();
     for (module, used) in uses_of_commands() {
-        let command = |module: &str| module.split("::").nth(1).map(str::to_owned);
-        let is_short_form =
-            |other: &str| SHORT_FORMS.iter().any(|(short, long, _)| (*short, *long) == (module.as_str(), other));
-        for other in used.iter().filter(|other| command(other) != command(&module) && !is_short_form(other)) {
+        for other in used.iter().filter(|other| command_of(other) != command_of(&module)) {
             wrong.push(format!("{module} uses {other}: put what they share below the commands"));
         }
     }
@@ -541,11 +523,11 @@ fn only_the_simulator_breaks_rules() {
     let may_break = |path: &Path| {
         let path = path.to_string_lossy();
         path.starts_with("src/simulator/sim/")
-            || path.starts_with("src/cli/commands/sim")
-            || path.starts_with("src/cli/targets/worlds")
-            || path.starts_with("src/cli/commands/view")
+            || path.starts_with("src/cli_learn/sim")
+            || path.starts_with("src/cli_shared/targets/worlds")
+            || path.starts_with("src/cli_observe/view")
             || path.starts_with("src/simulator/learn/")
-            || path.starts_with("src/cli/commands/hunt")
+            || path.starts_with("src/cli_learn/hunt")
             || path == "src/raft/rules.rs"
     };
     let breaks = |line: &str| {
@@ -786,6 +768,14 @@ fn code_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
         .map(|(number, line)| (number + 1, line))
 }
 
+fn is_of_command_line(path: &Path) -> bool {
+    path.iter().next().is_some_and(|folder| folder == "cli" || folder.to_string_lossy().starts_with("cli_"))
+}
+
+fn command_of(module: &str) -> &str {
+    module.split_once("::").map_or(module, |(command, _)| command)
+}
+
 /// For each file of a command, the others that it names. A file may use what the `mod.rs` above it offers.
 fn uses_of_commands() -> BTreeMap<String, BTreeSet<String>> {
     let module = |path: &Path| {
@@ -795,11 +785,13 @@ fn uses_of_commands() -> BTreeMap<String, BTreeSet<String>> {
     let files: BTreeMap<String, String> = sources()
         .into_iter()
         .filter_map(|source| {
-            let path = source.path.strip_prefix("src/cli").ok().filter(|path| path.starts_with("commands/"))?;
+            let group = source.module.strip_prefix("cli_").filter(|group| *group != "shared");
+            let folder = group.map_or_else(|| "src/cli/commands".to_owned(), |group| format!("src/cli_{group}"));
+            let path = source.path.strip_prefix(folder).ok()?;
             let code: Vec<&str> = code_lines(production(&source.text)).map(|(_, line)| line).collect();
             Some((module(path), code.join("\n")))
         })
-        .filter(|(module, _)| module != "commands")
+        .filter(|(module, _)| !["lib", "mod", "testing"].contains(&module.as_str()))
         .collect();
     assert!(files.len() > 100, "the commands are there");
     let used_by = |own: &str, path: &str| {
@@ -814,7 +806,7 @@ fn uses_of_commands() -> BTreeMap<String, BTreeSet<String>> {
             parts.remove(0);
         }
         whole.extend(parts);
-        let found = (2..=whole.len()).rev().map(|count| whole[..count].join("::")).find(|one| files.contains_key(one));
+        let found = (1..=whole.len()).rev().map(|count| whole[..count].join("::")).find(|one| files.contains_key(one));
         found.filter(|found| found != own && !own.starts_with(&format!("{found}::")))
     };
     let uses = |(own, text): (&String, &String)| {

@@ -48,7 +48,7 @@ fn the_manual_has_a_story_that_runs_and_the_help_has_every_command() {
     let page = fs::read_to_string(root().join("docs/learn/scripts.md")).expect("the page is there");
     let story = page.split("```\n").nth(1).expect("it has an example");
     run(story, Rules::sound()).unwrap_or_else(|fault| panic!("{fault}"));
-    let help = include_str!("../../src/cli/commands/sim/script_commands.txt");
+    let help = include_str!("../../src/cli_learn/sim/script_commands.txt");
     let first_column = help.lines().filter_map(|line| line.strip_prefix("  ")?.split("  ").next());
     let forms: Vec<String> = first_column.flat_map(|cell| cell.split(", ")).map(|form| format!("{form} ")).collect();
     let is_listed = |name: &str| forms.iter().any(|form| form.starts_with(&format!("{name} ")));

@@ -1,11 +1,11 @@
 //! `raftctl completions`: prints the script for the completion in a shell.
 
 use clap_complete::Shell;
+use raftctl_cli_shared::Context;
+use raftctl_cli_shared::base::facts;
 use raftctl_diagnostic::{Exit, Failure};
 
-use crate::Context;
-use crate::base::facts;
-use crate::entry::{completions, help};
+use crate::{completions, help};
 
 /// Print the completion script for a shell
 #[derive(Clone, Debug, clap::Args)]

@@ -3,15 +3,15 @@
 use std::fs;
 use std::path::PathBuf;
 
+use raftctl_cli_shared::Context;
+use raftctl_cli_shared::base::facts;
+use raftctl_cli_shared::base::files::check_output_file;
+use raftctl_cli_shared::terminal::output::object;
+use raftctl_cli_shared::text::examples;
 use raftctl_cluster::file_failures::unwritable;
 use raftctl_diagnostic::{Code, Exit, Failure};
 
-use crate::Context;
-use crate::base::facts;
-use crate::base::files::check_output_file;
-use crate::entry::help;
-use crate::terminal::output::object;
-use crate::text::examples;
+use crate::help;
 
 /// Room for an example on a page with 80 columns. `man` would break a longer one without a backslash.
 const EXAMPLE_WIDTH: usize = 70;

@@ -1,46 +1,5 @@
-//! One file or folder for each command, in the groups of `raftctl --help`.
+//! The commands that need the definition of all others.
 
-pub mod bench;
-pub mod bundle;
-pub mod call;
-pub mod cert;
-pub mod check;
-pub mod cluster;
 pub mod completions;
-pub mod config;
-pub mod context;
-pub mod doctor;
-pub mod elect;
-pub mod events;
-pub mod explain;
-pub mod generate;
-pub mod get;
-pub mod host;
-pub mod hunt;
-pub mod inspect;
-pub mod join;
-pub mod judge;
-pub mod leader;
-pub mod learn;
-pub mod leases;
-pub mod lock;
-pub mod log;
 pub mod man;
-pub mod member;
-pub mod metrics;
-pub mod node;
-pub mod pipe;
-pub mod program;
-pub mod recover;
-pub mod restore;
-pub mod scan;
-pub mod shell;
-pub mod sim;
-pub mod snapshot;
-pub mod status;
-pub mod submit;
-pub mod token;
-pub mod top;
 pub mod version;
-pub mod view;
-pub mod watch;

@@ -1,13 +1,12 @@
 //! `raftctl version`: prints the version, the build, and the formats that it reads and writes.
 
+use raftctl_cli_shared::Context;
+use raftctl_cli_shared::base::facts;
+use raftctl_cli_shared::text::builds::Build;
 use raftctl_diagnostic::{Exit, Failure};
 use raftctl_kv::codec::record::RECORD_VERSION;
 use raftctl_raft::ENTRY_VERSION_NEWEST;
 use serde::Serialize;
-
-use crate::Context;
-use crate::base::facts;
-use crate::text::builds::Build;
 
 /// Print the version and the supported formats
 #[derive(Clone, Debug, clap::Args)]

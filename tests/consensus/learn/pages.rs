@@ -4,7 +4,7 @@
 use std::fmt::Write as _;
 use std::fs;
 
-use raftctl_cli::catalogue;
+use raftctl_cli_shared::text::catalogue;
 use raftctl_raft::{Rule, Rules};
 use raftctl_simulator::learn::{Expect, Lesson, Scene, Shipped, Step, in_paper_words, play, shipped, violation_text};
 use raftctl_simulator::sim::script::{record_script_story, run};

@@ -12,7 +12,6 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use raftctl_cluster::spec;
-use raftctl_inspect;
 use raftctl_inspect::export::Importer;
 use raftctl_kv::codec::bolt::BoltReader;
 use raftctl_kv::codec::client::{Arrived, RequestReader, encode_request, encode_response, split_response};
@@ -260,7 +259,7 @@ pub fn bundle(input: &[u8]) {
     }
     let file = Scratch::new("tar");
     std::fs::write(&file.0, &bytes).expect("a temporary file can be written");
-    let Ok(Some(bundle)) = inspect::bundle::open(&file.0) else { return };
+    let Ok(Some(bundle)) = raftctl_inspect::bundle::open(&file.0) else { return };
     bundle.identify().expect("a bundle that opens can be described");
     for log in bundle.logs() {
         let Ok(walk) = log.walk() else { continue };

@@ -8,8 +8,8 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use raftctl_cli::facts::{self, Facts, Place};
 use raftctl_cli::help;
+use raftctl_cli_shared::base::facts::{self, Facts, Place};
 use raftctl_raft::ClusterId;
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::identity::{Authority, ClientRole, SigningRequest, Subject};

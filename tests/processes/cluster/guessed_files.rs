@@ -113,7 +113,7 @@ fn any_mix_of_the_guessed_lines_gets_a_valid_file() {
         let text = mix.join("\n").replace("PORT", "500");
         fs::write(&path, &text).expect("the home can be written");
         let Err(error) = spec::check(&Source::File(path.clone())) else { continue };
-        let fix = raftctl_cli::failure::Failure::from(&error).fix_text();
+        let fix = raftctl_diagnostic::Failure::from(&error).fix_text();
         let (_, file) = fix.split_once("this file is valid:\n").unwrap_or_else(|| panic!("{text}\n{fix}"));
         assert!(spec::parse("shown", file, None, &[]).is_ok(), "{text}\n{fix}");
     }

@@ -249,8 +249,8 @@ fn every_error_code_is_explained_offline_in_text_and_json() {
     let home = Home::new();
     let all: Value = serde_json::from_str(&home.run(&["explain", "-o", "json"]).stdout).expect("JSON");
     let all = all["errors"].as_array().expect("errors are a list");
-    assert_eq!(all.len(), raftctl_cli::catalogue::pages().count());
-    for (page, json) in raftctl_cli::catalogue::pages().zip(all) {
+    assert_eq!(all.len(), raftctl_cli_shared::text::catalogue::pages().count());
+    for (page, json) in raftctl_cli_shared::text::catalogue::pages().zip(all) {
         let ran = home.run(&["explain", page.code]);
         assert_eq!((ran.exit, ran.stderr.as_str()), (0, ""), "{}", page.code);
         assert!(ran.stdout.contains(page.code) && ran.stdout.contains(page.title), "{}", ran.stdout);

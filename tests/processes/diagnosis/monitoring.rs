@@ -52,8 +52,7 @@ fn the_alerts_fire_when_they_should_and_are_silent_otherwise() {
     if !has_program("promtool") {
         return;
     }
-    let test =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("src/cli/commands/generate/prometheus/raftctl-rules-test.yml");
+    let test = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/cli_run/generate/prometheus/raftctl-rules-test.yml");
     let home = Home::new();
     let mut shell = home.reader();
     shell.ok(&format!("raftctl generate prometheus --kubernetes --out . && cp '{}' test.yml", test.display()));

@@ -15,7 +15,8 @@ use std::process::{Child, Command, Stdio};
 use std::sync::Mutex;
 use std::time::Instant;
 
-use raftctl_cli::{facts, help};
+use raftctl_cli::help;
+use raftctl_cli_shared::base::facts;
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use crate::common::{Home, TIMEOUT, free_address, has_program, wait_for};

@@ -5,8 +5,9 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use raftctl_cli::failure::Exit;
-use raftctl_cli::{catalogue, help};
+use raftctl_cli::help;
+use raftctl_cli_shared::text::catalogue;
+use raftctl_diagnostic::Exit;
 use serde_json::Value;
 
 mod formats;

@@ -110,7 +110,6 @@ fn answer_value(answer: &ProgramAnswer) -> Value {
         ProgramAnswer::Done(answer) => json!({"done": text(answer)}),
         ProgramAnswer::Failed(because) => json!({"failed": because}),
         ProgramAnswer::Skipped(because) => json!({"skipped": because}),
-        _ => Value::Null,
     }
 }
 

@@ -1,0 +1,32 @@
+//! Connections to a running cluster, and what commands do through them.
+
+pub mod admin;
+pub mod admin_events;
+pub mod archives;
+pub mod background_locks;
+pub mod backup;
+pub mod candidates;
+pub mod earlier_state;
+pub mod events;
+mod first_contact;
+mod frontend;
+pub mod invitations;
+pub mod leadership;
+pub mod live;
+pub mod locks;
+pub mod logged_events;
+pub mod members;
+pub mod new_member;
+pub mod old_witness;
+pub mod outage;
+pub mod own_rights;
+pub mod recording;
+pub mod remote;
+pub mod renewal;
+pub mod requests;
+pub mod shared_settings;
+pub mod status_check;
+pub mod status_report;
+pub mod stop_permit;
+pub mod store;
+pub mod tunnel;
