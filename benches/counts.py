@@ -38,7 +38,7 @@ KEYS = 1_000
 # Requests of a run that grows the buffers, and then of short and long runs in turn.
 REQUESTS = [2_000, 1_000, 9_000, 1_000, 9_000]
 # These follow the clock and not the requests, so callgrind's slowness would inflate them.
-PERIODIC = ["MemoryLimits::look", "::node_facts", "::complete_status", "::StateMachine>::verify", "::take_contacts"]
+PERIODIC = ["MemoryLimits::look", "::complete_status", "::StateMachine>::verify", "::take_contacts"]
 # A client opens a varying number of spare connections, and each handshake costs as much as a hundred requests.
 MESSAGES = ["ClientHello", "ServerHello", "Certificate", "CertificateVerify", "Finished"]
 HANDSHAKES = ["ClientConnectionData>>::for_client", *(f"::Expect{message} as *::handle" for message in MESSAGES)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use raftctl_client::view::{ClusterReport, Evidence, LocalProcess};
+use raftctl_client::view::{ClusterView, Evidence, LocalProcess};
 use raftctl_client::{Aim, Client, ClientError, ClientOptions, Endpoint};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Administration, Answer, Consistency, RequestBody};
@@ -63,20 +63,13 @@ impl<'a> Connection<'a> {
     }
 
     /// Asks all members once, except those that `local` knows to be silent.
-    pub(crate) async fn report_with(
-        &mut self,
-        local: LocalFacts,
-        wait: Duration,
-        check: WitnessCheck,
-    ) -> ClusterReport {
+    pub(crate) async fn report_with(&mut self, local: LocalFacts, wait: Duration, check: WitnessCheck) -> ClusterView {
         for endpoint in &local.endpoints {
             self.client.learn(endpoint);
         }
         let mut answers = self.client.status_of_all(&local.silent(), wait).await;
         self.client.check_witness(&mut answers, check.age_max, check.wait).await;
-        let mut evidence = local.evidence;
-        evidence.facts = self.client.facts();
-        ClusterReport::of(&answers, &evidence, &local.processes, jiff::Timestamp::now())
+        ClusterView::of(&answers, &local.evidence, &local.processes, jiff::Timestamp::now())
     }
 }
 
@@ -89,7 +82,7 @@ impl Requests for Connection<'_> {
         tokio::time::sleep(time).await;
     }
 
-    async fn report(&mut self, wait: Duration) -> Result<ClusterReport, Failure> {
+    async fn report(&mut self, wait: Duration) -> Result<ClusterView, Failure> {
         let local = (self.local_facts)();
         Ok(self.report_with(local, wait, WitnessCheck::NOW).await)
     }

@@ -124,8 +124,7 @@ impl Admin<'_> {
         loop {
             let report = self.client().call(RequestBody::Status, Aim::Leader, ROUND_TIMEOUT_WHILE_WAITING).await;
             let Ok(Reply { answer: Answer::Status(leader), .. }) = report else { return Ok(()) };
-            let facts = self.client().facts().remove(&leader.id).unwrap_or_default();
-            let standing = standing(&leader, &facts, id);
+            let standing = standing(&leader, id);
             if !leader.is_leader() || standing.counts() {
                 return Ok(());
             }
@@ -169,7 +168,7 @@ fn newest_leader(answers: &[StatusAnswer]) -> Option<LeaderReport> {
 #[cfg(test)]
 mod tests {
     use raftctl_client::{Cause, Endpoint};
-    use raftctl_kv::api::MemberStatus;
+    use raftctl_kv::api::{MemberStatus, NodeState};
     use raftctl_raft::{NodeId, Term};
 
     use super::*;
@@ -178,7 +177,7 @@ mod tests {
         let named = |id: u64| MemberStatus { id: NodeId(id), name: format!("n{id}"), ..MemberStatus::default() };
         let status = NodeStatus {
             name: format!("n{id}"),
-            state: state.to_owned(),
+            state: NodeState::from_word(state).unwrap(),
             term: Term(term),
             leader: leader.map(NodeId),
             members: (1..=3).map(named).collect(),

@@ -3,7 +3,7 @@
 use raftctl_client::Aim;
 use raftctl_diagnostic::Failure;
 use raftctl_kv::api::judgement::{spare, standing};
-use raftctl_kv::api::{Answer, ChangeProblem, HEARD_TIMEOUTS, MemberChange, NodeFacts, NodeStatus, RequestBody};
+use raftctl_kv::api::{Answer, ChangeProblem, HEARD_TIMEOUTS, MemberChange, NodeStatus, RequestBody};
 use raftctl_raft::{Change, NodeId};
 
 use crate::errors::{failure, unexpected_answer};
@@ -15,7 +15,6 @@ use crate::{Admin, REQUEST_TIMEOUT};
 pub struct LeaderView {
     pub view: View,
     pub status: NodeStatus,
-    pub facts: NodeFacts,
 }
 
 /// The effects of a change of one member.
@@ -39,8 +38,7 @@ impl Admin<'_> {
         let Answer::Status(status) = reply.map_err(|error| failure(LIST_REQUEST, &error))?.answer else {
             return Err(unexpected_answer(LIST_REQUEST));
         };
-        let facts = self.client().facts().remove(&status.id).unwrap_or_default();
-        Ok(LeaderView { view, status: *status, facts })
+        Ok(LeaderView { view, status: *status })
     }
 }
 
@@ -68,14 +66,14 @@ impl LeaderView {
         Forecast {
             changes_nothing: steps.is_empty(),
             hands_over: unseats_leader && !steps.is_empty(),
-            quorums: stages(config, &steps, |id| standing(&self.status, &self.facts, id).counts()),
+            quorums: stages(config, &steps, |id| standing(&self.status, id).counts()),
             refusal,
         }
     }
 
     /// Whether a removed node could join again by itself, with the shared secret.
     pub fn admits_by_secret(&self) -> bool {
-        self.facts.has_secret == Some(true)
+        self.status.has_secret
     }
 
     /// Whether the leader has heard from this member recently.
@@ -92,8 +90,7 @@ mod tests {
     use crate::testing::FakeCluster;
 
     fn forecast(cluster: &FakeCluster, change: MemberChange) -> Forecast {
-        let leader =
-            LeaderView { view: cluster.view(), status: cluster.status(NodeId(1)), facts: NodeFacts::default() };
+        let leader = LeaderView { view: cluster.view(), status: cluster.status(NodeId(1)) };
         leader.forecast(change)
     }
 

@@ -10,7 +10,7 @@
 
 use std::time::Duration;
 
-use raftctl_client::view::{ClusterReport, MemberView};
+use raftctl_client::view::{ClusterView, MemberView};
 use raftctl_diagnostic::advice::{last_resort, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::judgement::MemberHealth;
@@ -83,7 +83,7 @@ pub enum Purpose {
 }
 
 impl Permit {
-    fn is_used_up(&self, report: &ClusterReport) -> bool {
+    fn is_used_up(&self, report: &ClusterView) -> bool {
         let Some(member) = member(report, &self.node) else { return report.writable };
         let is_behind = report.judgement.voters.iter().any(|voter| voter.name == self.node && !voter.standing.counts());
         report.writable && member.reachable && !is_behind && self.started.is_some() && member.started != self.started
@@ -226,7 +226,7 @@ impl<R: Requests> Admin<'_, R> {
             }
             for voter in report.judgement.voters.iter_mut().filter(|voter| voter.standing.counts()) {
                 let has_entry = report.matched.get(&voter.id).is_some_and(|matched| *matched >= entry);
-                if !has_entry && Some(&voter.name) != report.view.leader.as_ref() {
+                if !has_entry && Some(&voter.name) != report.leader.as_ref() {
                     voter.standing = MemberHealth::Behind;
                 }
             }
@@ -286,19 +286,19 @@ impl<R: Requests> Admin<'_, R> {
 }
 
 /// Whether the voters that keep up are a majority without this node. Restarts and stop permits share this rule.
-pub fn can_spare(report: &ClusterReport, node: &str) -> bool {
+pub fn can_spare(report: &ClusterView, node: &str) -> bool {
     let voter = report.judgement.voters.iter().find(|voter| voter.name == node);
     // If no node answers, no voters are known. The cluster may work all the same.
     report.any_reachable() && voter.is_none_or(|voter| report.judgement.can_spare(voter.id))
 }
 
 /// What keeps a voter of a pair from relying on the witness.
-pub fn witness_doubts(report: &ClusterReport) -> Option<String> {
+pub fn witness_doubts(report: &ClusterView) -> Option<String> {
     let witness = report.witness.as_ref().filter(|witness| witness.used && !witness.doubts.is_empty())?;
     Some(witness.doubts.join("; "))
 }
 
-fn member<'a>(report: &'a ClusterReport, node: &str) -> Option<&'a MemberView> {
+fn member<'a>(report: &'a ClusterView, node: &str) -> Option<&'a MemberView> {
     report.members.iter().find(|member| member.name == node)
 }
 
@@ -307,7 +307,7 @@ fn refused(node: &str) -> Failure {
 }
 
 /// The refusal for `node` while another caller has the permit.
-fn held_by_another(report: &ClusterReport, node: &str, other: &Permit) -> Failure {
+fn held_by_another(report: &ClusterView, node: &str, other: &Permit) -> Failure {
     let wait = if other.is_leaving {
         format!("wait until {} is removed or demoted", other.node)
     } else if other.node == node && member(report, node).is_some_and(|member| !member.reachable) {
@@ -326,7 +326,7 @@ fn held_by_another(report: &ClusterReport, node: &str, other: &Permit) -> Failur
 }
 
 /// The refusal for the only node on which the user's program works, if others should run it, too.
-fn has_last_program(report: &ClusterReport, node: &str) -> Option<Failure> {
+fn has_last_program(report: &ClusterView, node: &str) -> Option<Failure> {
     let others: Vec<_> = report.programs.iter().filter(|(name, _)| *name != node).collect();
     let is_last = report.programs.get(node)?.down.is_none() && others.iter().all(|(_, program)| program.down.is_some());
     let (other, _) = others.first().filter(|_| is_last)?;
@@ -338,7 +338,7 @@ fn has_last_program(report: &ClusterReport, node: &str) -> Option<Failure> {
 }
 
 /// The refusal unless the cluster stays writable without `node`.
-fn lacks_majority(report: &ClusterReport, node: &str) -> Option<Failure> {
+fn lacks_majority(report: &ClusterView, node: &str) -> Option<Failure> {
     if !report.writable {
         return Some(refused(node).cause("the cluster is not writable").fix(raftctl("status")));
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_client::{Aim, ClientError};
 use raftctl_diagnostic::Failure;
 use raftctl_kv::api::{Administration, Answer};
@@ -18,7 +18,7 @@ pub trait Requests {
     async fn pause(&mut self, time: Duration);
 
     /// Asks all members, and waits at most `wait` for silent ones. The voters check their witness first.
-    async fn report(&mut self, wait: Duration) -> Result<ClusterReport, Failure>;
+    async fn report(&mut self, wait: Duration) -> Result<ClusterView, Failure>;
 
     /// Reads a key linearizably.
     async fn read(&mut self, key: &str, timeout: Duration) -> Result<Option<StoredValue>, ClientError>;

@@ -103,14 +103,13 @@ impl Admin<'_> {
         let client = self.client();
         client.check_witness(&mut answers, Duration::ZERO, CHECK_TIMEOUT).await;
         let is_slow = |witness: &WitnessFacts| Duration::from_millis(witness.read_ms) > FIRST_READ_TIME_MAX;
-        if client.facts().values().filter_map(|facts| facts.witness.as_ref()).any(is_slow) {
+        if client.statuses().values().filter_map(|status| status.witness.as_ref()).any(is_slow) {
             tokio::time::sleep(CHECK_PAUSE_MIN).await;
             client.check_witness(&mut answers, Duration::ZERO, CHECK_TIMEOUT).await;
         }
-        let facts = client.facts();
         let mut slowest = None;
         for status in answers.iter().filter_map(|(_, status)| status.as_ref().ok()) {
-            let Some(witness) = facts.get(&status.id).and_then(|facts| facts.witness.as_ref()) else { continue };
+            let Some(witness) = &status.witness else { continue };
             if let Some(problem) = &witness.problem {
                 self.emit(Event::WitnessProblem { node: status.name.clone(), problem: problem.clone() });
             } else if witness.age_ms.is_some() {

@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use raftctl_client::view::{ClusterReport, ClusterView, WitnessView};
+use raftctl_client::view::{ClusterView, WitnessView};
 use raftctl_client::{ClientError, Endpoint};
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_kv::api::NodeStatus;
 use raftctl_kv::api::problems::Gate;
-use raftctl_kv::api::{NodeStatus, ProblemKind};
 
 use crate::{Admin, LocalFacts, WitnessCheck};
 
@@ -66,7 +66,7 @@ impl State {
 
 /// Fails unless the cluster is healthy, no problem blocks `gate`, and the state of its backup is known.
 /// `Gate::Check` also needs a witness that works.
-pub fn check(report: &ClusterReport, gate: Gate) -> Result<(), Failure> {
+pub fn check(report: &ClusterView, gate: Gate) -> Result<(), Failure> {
     if !report.is_healthy() {
         return Err(State::Healthy.not_reached(report));
     }
@@ -74,7 +74,7 @@ pub fn check(report: &ClusterReport, gate: Gate) -> Result<(), Failure> {
         return Err(problem.into());
     }
     if let Some(witness) = unusable_witness(report).filter(|_| gate == Gate::Check) {
-        let problem = report.problems.iter().find(|problem| problem.kind() == ProblemKind::WitnessUnusable);
+        let problem = report.problems.iter().find(|problem| problem.code == Code::WitnessUnusable);
         let failure = Failure::new(Code::WitnessUnusable, "the cluster would stop if one of its two voters failed");
         return Err(match problem {
             Some(problem) => failure.cause(&problem.message).fix(&problem.fix),
@@ -90,31 +90,26 @@ pub fn check(report: &ClusterReport, gate: Gate) -> Result<(), Failure> {
 }
 
 /// The warning that another cluster has replaced this one, or competes with it.
-pub fn replacement_warning(report: &ClusterReport) -> Option<String> {
-    let of_kind = |kind| report.problems.iter().find(|problem| problem.kind() == kind);
-    let problem = of_kind(ProblemKind::ClusterReplaced).or(of_kind(ProblemKind::OtherArchive))?;
+pub fn replacement_warning(report: &ClusterView) -> Option<String> {
+    let of_kind = |kind| report.problems.iter().find(|problem| problem.code == kind);
+    let problem = of_kind(Code::ClusterReplaced).or(of_kind(Code::OtherArchive))?;
     Some(format!("{} ({})", problem.message, problem.code))
 }
 
 /// Whether a cluster that has just started will soon know if it was replaced. Its leader must read the store for that.
-pub fn is_comparing_archives(report: &ClusterReport) -> bool {
+pub fn is_comparing_archives(report: &ClusterView) -> bool {
     let answering = report.members.iter().filter(|member| member.reachable).count();
     let may_elect = report.witness.is_some() || report.quorum.is_some_and(|quorum| answering >= quorum);
-    let answers = [
-        ProblemKind::ClusterReplaced,
-        ProblemKind::OtherArchive,
-        ProblemKind::BackupStalled,
-        ProblemKind::BehindArchive,
-    ];
-    let is_decided = report.problems.iter().any(|problem| answers.contains(&problem.kind()));
+    let answers = [Code::ClusterReplaced, Code::OtherArchive, Code::BackupStalled, Code::BehindArchive];
+    let is_decided = report.problems.iter().any(|problem| answers.contains(&problem.code));
     is_backup_unknown(report) && may_elect && !is_decided
 }
 
-fn unusable_witness(report: &ClusterReport) -> Option<&WitnessView> {
+fn unusable_witness(report: &ClusterView) -> Option<&WitnessView> {
     report.witness.as_ref().filter(|witness| witness.used && witness.usable != Some(true))
 }
 
-fn is_backup_unknown(report: &ClusterReport) -> bool {
+fn is_backup_unknown(report: &ClusterView) -> bool {
     report.backup.as_ref().is_some_and(|backup| backup.complete_until.is_none())
 }
 
@@ -126,19 +121,19 @@ impl Admin<'_> {
     }
 
     /// Asks all members once, and waits at most `wait` for silent ones.
-    pub async fn report(&mut self, wait: Duration, check: WitnessCheck) -> ClusterReport {
+    pub async fn report(&mut self, wait: Duration, check: WitnessCheck) -> ClusterView {
         let local = self.local_facts();
         self.report_with(local, wait, check).await
     }
 
     /// `report` with local facts that the caller has gathered.
-    pub async fn report_with(&mut self, local: LocalFacts, wait: Duration, check: WitnessCheck) -> ClusterReport {
+    pub async fn report_with(&mut self, local: LocalFacts, wait: Duration, check: WitnessCheck) -> ClusterView {
         self.requests.report_with(local, wait, check).await
     }
 
     /// The report that `raftctl status` shows: the present one, or the last one of a wait for `wanted`. With
     /// `checks_health`, members that lack the newest entries get the time to apply them.
-    pub async fn watch(&mut self, wanted: Option<State>, checks_health: bool) -> ClusterReport {
+    pub async fn watch(&mut self, wanted: Option<State>, checks_health: bool) -> ClusterView {
         let timeout = self.timeout_or(WAIT_TIMEOUT);
         let report = match wanted {
             None => self.fresh_report().await,
@@ -155,10 +150,10 @@ impl Admin<'_> {
 
     /// The report for `status --check`. If only the state of the backup is missing, as after an election, it waits for that.
     /// It also lets the voters try a failed witness again.
-    pub async fn watch_for_check(&mut self, wanted: Option<State>) -> ClusterReport {
+    pub async fn watch_for_check(&mut self, wanted: Option<State>) -> ClusterView {
         let began = Instant::now();
         let deadline = began + self.timeout_or(WAIT_TIMEOUT);
-        let is_undecided = |report: &ClusterReport| {
+        let is_undecided = |report: &ClusterView| {
             let may_recover = unusable_witness(report).is_some() && began.elapsed() < WITNESS_PATIENCE;
             (is_backup_unknown(report) || may_recover) && report.is_healthy() && report.blocker(Gate::Check).is_none()
         };
@@ -177,7 +172,7 @@ impl Admin<'_> {
     }
 
     /// Asks repeatedly until `done` returns true or the time is over. Returns the last report.
-    pub async fn report_until(&mut self, deadline: Instant, done: &dyn Fn(&ClusterReport) -> bool) -> ClusterReport {
+    pub async fn report_until(&mut self, deadline: Instant, done: &dyn Fn(&ClusterView) -> bool) -> ClusterView {
         self.poll(deadline, false, done).await
     }
 
@@ -185,8 +180,8 @@ impl Admin<'_> {
         &mut self,
         deadline: Instant,
         awaits_catch_up: bool,
-        done: &dyn Fn(&ClusterReport) -> bool,
-    ) -> ClusterReport {
+        done: &dyn Fn(&ClusterView) -> bool,
+    ) -> ClusterView {
         loop {
             let mut report = self.report(ANSWER_TIMEOUT_WHILE_WAITING, WitnessCheck::NOW).await;
             if awaits_catch_up {
@@ -200,10 +195,10 @@ impl Admin<'_> {
     }
 
     /// If a majority is silent, the leader's answer is older than the wait for them, so the members are asked again.
-    async fn fresh_report(&mut self) -> ClusterReport {
+    async fn fresh_report(&mut self) -> ClusterView {
         let wait = self.timeout_or(ANSWER_TIMEOUT).min(ANSWER_TIMEOUT);
         let first = self.report(wait, WitnessCheck::NOW).await;
-        let answering = |report: &ClusterReport| report.members.iter().filter(|member| member.reachable).count();
+        let answering = |report: &ClusterView| report.members.iter().filter(|member| member.reachable).count();
         if !first.writable || first.witness.is_some() || first.quorum.is_none_or(|quorum| answering(&first) >= quorum) {
             return first;
         }
@@ -213,7 +208,7 @@ impl Admin<'_> {
 
     /// Asks again while members lack entries that were committed at the time of `report`, and returns the last report.
     /// So in a healthy report, every member has applied all writes that were acknowledged before the wait began.
-    async fn await_catch_up(&mut self, mut report: ClusterReport, timeout: Duration) -> ClusterReport {
+    async fn await_catch_up(&mut self, mut report: ClusterView, timeout: Duration) -> ClusterView {
         let Some(committed) = report.committed() else { return report };
         let deadline = Instant::now() + report.catch_up_time.min(timeout);
         let mut is_late = false;

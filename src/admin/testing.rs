@@ -7,11 +7,13 @@ use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use raftctl_client::view::{ClusterReport, Evidence};
+use raftctl_client::view::{ClusterView, Evidence};
 use raftctl_client::{Aim, Cause, ClientError, Endpoint};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::problems::{Problem, Severity};
-use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, MemberStatus, NodeFacts, NodeStatus};
+use raftctl_kv::api::{
+    Administration, AdministrationAnswer, Answer, MemberHealth, MemberKind, MemberStatus, NodeState, NodeStatus,
+};
 use raftctl_kv::state_machine::{Operation, Test};
 use raftctl_raft::{Config, Index, LogId, Member, NodeId, StorageId};
 
@@ -26,13 +28,13 @@ pub struct FakeNode {
     pub starts: u32,
     /// False for a voter that is cut off, while the leader has not noticed it yet.
     pub gets_entries: bool,
-    facts: NodeFacts,
+    problems: Vec<Problem>,
 }
 
 impl FakeNode {
     /// Lets the node report an error of its own.
     pub fn report(&mut self, code: Code) {
-        self.facts.problems.push(Problem::new(code.as_str(), Severity::Error, Some(&name_of(self.id)), "so", "act"));
+        self.problems.push(Problem::new(code, Severity::Error, Some(&name_of(self.id)), "so", "act"));
     }
 }
 
@@ -67,8 +69,7 @@ fn name_of(id: NodeId) -> String {
 
 impl FakeCluster {
     pub fn of(voters: u64) -> FakeCluster {
-        let node =
-            |id| FakeNode { id: NodeId(id), is_up: true, starts: 0, gets_entries: true, facts: NodeFacts::default() };
+        let node = |id| FakeNode { id: NodeId(id), is_up: true, starts: 0, gets_entries: true, problems: Vec::new() };
         FakeCluster { nodes: (1..=voters).map(node).collect(), value_size_max: usize::MAX, ..FakeCluster::default() }
     }
 
@@ -97,19 +98,22 @@ impl FakeCluster {
         let member = |node: &FakeNode| MemberStatus {
             id: node.id,
             name: name_of(node.id),
-            role: "voter".to_owned(),
+            role: MemberKind::Voter,
             matched: Some(if node.gets_entries { self.last_entry } else { Index(0) }),
             last_contact_ms: node.is_up.then_some(0),
             ..MemberStatus::default()
         };
+        let standing = |node: &FakeNode| if node.is_up { MemberHealth::KeepsUp } else { MemberHealth::Silent };
         NodeStatus {
             id,
             name: name_of(id),
-            state: if id == LEADER { "leader" } else { "follower" }.to_owned(),
+            state: if id == LEADER { NodeState::Leader } else { NodeState::Follower },
             leader: Some(LEADER),
             quorum_contact: true,
             election_timeout_ms: 1_000,
             members: self.nodes.iter().map(member).collect(),
+            standings: self.nodes.iter().map(|node| (node.id, standing(node))).collect(),
+            problems: self.nodes.iter().filter(|node| node.id == id).flat_map(|node| node.problems.clone()).collect(),
             ..NodeStatus::default()
         }
     }
@@ -124,16 +128,14 @@ impl Requests for &mut FakeCluster {
         self.now += time;
     }
 
-    async fn report(&mut self, _: Duration) -> Result<ClusterReport, Failure> {
+    async fn report(&mut self, _: Duration) -> Result<ClusterView, Failure> {
         let answer = |node: &FakeNode| {
             let endpoint = Endpoint { id: node.id, name: name_of(node.id), address: String::new() };
             (endpoint, node.is_up.then(|| self.status(node.id)).ok_or(ClientError::Unavailable(Cause::NoLeader)))
         };
         let answers: Vec<_> = self.nodes.iter().map(answer).collect();
-        let mut evidence = Evidence::default();
-        evidence.facts = self.nodes.iter().map(|node| (node.id, node.facts.clone())).collect();
-        let mut report = ClusterReport::of(&answers, &evidence, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
-        for (member, node) in report.view.members.iter_mut().zip(&self.nodes) {
+        let mut report = ClusterView::of(&answers, &Evidence::default(), &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
+        for (member, node) in report.members.iter_mut().zip(&self.nodes) {
             member.started = node.is_up.then(|| node.starts.to_string());
         }
         Ok(report)

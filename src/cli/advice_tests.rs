@@ -6,12 +6,12 @@ use std::os::unix::ffi::OsStringExt as _;
 use clap::FromArgMatches as _;
 use raftctl_cli_shared::base::arguments::Environment;
 use raftctl_cli_shared::base::facts::{self, Place};
-use raftctl_cli_shared::base::failure::CommandKind::{self, Changes, LastResort, Reads, Template};
 use raftctl_cli_shared::base::invocation::{Invocation, shell_word};
 use raftctl_cli_shared::terminal::advised;
 use raftctl_cli_shared::terminal::lines::{Lines, Missing};
 use raftctl_cli_shared::text::words;
-use raftctl_diagnostic::advice::{Advice, last_resort, raftctl, same_command};
+use raftctl_diagnostic::advice::CommandKind::{Changes, LastResort, Reads, Template};
+use raftctl_diagnostic::advice::{Advice, CommandKind, last_resort, raftctl, same_command};
 
 use crate::Cli;
 use crate::command_list::definition;

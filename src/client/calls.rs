@@ -78,8 +78,7 @@ pub fn encode_request(request: &StoreRequest) -> Bytes {
 }
 
 impl Client {
-    /// Sends a request, as `write` sends an update. Members that are too old to know `StoreRequest` refuse it as
-    /// unavailable.
+    /// Sends a request, as `write` sends an update.
     ///
     /// # Errors
     /// As `write`.

@@ -27,15 +27,15 @@ pub(crate) fn certificate_problem(error: &ClientError, is_learner: bool, evidenc
     let (code, fix) = match &**source {
         // It cannot ask for a new certificate with this one. A voter with the authority's key needs no other node.
         error if error.is_expired() => (
-            Code::ClockSkew.as_str(),
+            Code::ClockSkew,
             format!(
                 "{correct}; if both are right, {node} could not renew its certificate: {sign}; or, while the \
                  cluster accepts writes, replace it: {replace}"
             ),
         ),
-        error if error.is_about_time() => (Code::ClockSkew.as_str(), correct),
+        error if error.is_about_time() => (Code::ClockSkew, correct),
         DialError::RefusedCertificate { .. } | DialError::Untrusted { .. } => {
-            (Code::CertificateRefused.as_str(), "raftctl explain E0303".to_owned())
+            (Code::CertificateRefused, "raftctl explain E0303".to_owned())
         }
         _ => return None,
     };

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use raftctl_kv::api::{Answer, ClientNames, FaultRequest};
-use raftctl_kv::codec::client::{WireAsk, released};
+use raftctl_kv::api::{Answer, ClientNames, FaultRequest, RequestBody};
 use raftctl_raft::NodeId;
 
 use crate::calls::unexpected_response;
@@ -20,7 +19,7 @@ impl Client {
         request: FaultRequest,
         timeout: Duration,
     ) -> Result<(), ClientError> {
-        match self.call_wire(WireAsk::InjectFaults(Box::new(request)), Aim::Node(node), timeout).await? {
+        match self.call(RequestBody::InjectFaults(Box::new(request)), Aim::Node(node), timeout).await? {
             Reply { answer: Answer::Links(_), .. } => Ok(()),
             _ => Err(unexpected_response("a request for faults")),
         }
@@ -33,11 +32,6 @@ impl Client {
         nodes: &[NodeId],
         wait: Duration,
     ) -> Vec<Result<ClientNames, ClientError>> {
-        let read = |reply: Reply| {
-            let names = released::found_in(reply.answer).and_then(|(json, _)| serde_json::from_slice(&json).ok());
-            names.ok_or_else(|| unexpected_response("a request for the faults of clients"))
-        };
-        let replies = self.ask_each(nodes, &WireAsk::ReadClientFaults, wait).await;
-        replies.into_iter().map(|reply| reply.and_then(read)).collect()
+        self.ask_each_for_json(nodes, &RequestBody::ReadClientFaults, wait).await
     }
 }

@@ -23,8 +23,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use raftctl_kv::api::{Answer, NodeFacts, NodeStatus, RequestBody};
-use raftctl_kv::codec::client::{WireAsk, released};
+use raftctl_kv::api::{Answer, NodeStatus, RequestBody};
 use raftctl_kv::state_machine::SessionId;
 use raftctl_raft::{ClusterId, NodeId, Time};
 use raftctl_router::Router;
@@ -302,7 +301,7 @@ impl Client {
                 converted = (deadline, self.time_of(deadline));
             }
             let deadline = converted.1;
-            self.router.submit_in_order(token, released::ask_from_body(ask), footprint, aim, deadline, now);
+            self.router.submit_in_order(token, ask, footprint, aim, deadline, now);
         }
         self.router.dispatch(now);
     }
@@ -358,18 +357,13 @@ impl Client {
     /// # Errors
     /// See `ClientError`, which says whether the request may have had an effect.
     pub async fn call(&mut self, ask: RequestBody, aim: Aim, timeout: Duration) -> Result<Reply, ClientError> {
-        self.call_wire(released::ask_from_body(ask), aim, timeout).await
-    }
-
-    /// As `call`, also for requests that `RequestBody` cannot express.
-    async fn call_wire(&mut self, ask: WireAsk, aim: Aim, timeout: Duration) -> Result<Reply, ClientError> {
         self.submit_only(ask, aim, timeout);
         let mut done = Vec::with_capacity(1);
         self.completions(&mut done).await;
         done.pop().expect("one call has one completion").result
     }
 
-    fn submit_only(&mut self, ask: WireAsk, aim: Aim, timeout: Duration) {
+    fn submit_only(&mut self, ask: RequestBody, aim: Aim, timeout: Duration) {
         assert_eq!(self.open(), 0, "a single call is made while nothing else is open");
         let now = self.now();
         self.router.submit(0, ask, aim, now + timeout, now);
@@ -434,9 +428,9 @@ impl Client {
         answers
     }
 
-    /// Facts that nodes sent with their newest statuses; empty for nodes that are too old to send any.
-    pub fn facts(&self) -> BTreeMap<NodeId, NodeFacts> {
-        self.router.facts().clone()
+    /// The newest status that each node has sent.
+    pub fn statuses(&self) -> BTreeMap<NodeId, NodeStatus> {
+        self.router.statuses().clone()
     }
 
     /// Gives up a call: a write that has left completes as unknown, everything else as unavailable.

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftctl_kv::codec::client::{WireRequest, WireResponse};
+use raftctl_kv::api::{Request, Response};
 use raftctl_raft::ClusterId;
 use raftctl_router::{Environment, Event, LinkChange, LinkEvent};
 use raftctl_transport::{ClientConnection, LocalConnection, LocalNode};
@@ -27,7 +27,7 @@ pub(crate) struct Connector {
 }
 
 impl Environment for Connector {
-    type Link = mpsc::UnboundedSender<Vec<WireRequest>>;
+    type Link = mpsc::UnboundedSender<Vec<Request>>;
 
     fn open(&mut self, endpoint: &Endpoint, generation: u64, timeout: Duration) -> Self::Link {
         let (outgoing, mut requests) = mpsc::unbounded_channel();
@@ -70,7 +70,7 @@ impl Environment for Connector {
         outgoing
     }
 
-    fn send(&mut self, link: &Self::Link, requests: Vec<WireRequest>) {
+    fn send(&mut self, link: &Self::Link, requests: Vec<Request>) {
         // The event that reports a lost connection is on its way.
         let _ = link.send(requests);
     }
@@ -101,7 +101,7 @@ impl Environment for Connector {
 
 async fn carry_in_memory(
     local: LocalNode,
-    requests: mpsc::UnboundedReceiver<Vec<WireRequest>>,
+    requests: mpsc::UnboundedReceiver<Vec<Request>>,
     report: impl Fn(LinkChange) -> bool,
 ) {
     let end = match local.connect().await {
@@ -125,14 +125,14 @@ const ENDED: &str = "the node has ended";
 
 impl Carrier {
     /// Waits for the next responses, or returns why none will come. Cancel safe.
-    async fn responses(&mut self) -> Result<Vec<WireResponse>, String> {
+    async fn responses(&mut self) -> Result<Vec<Response>, String> {
         match self {
-            Carrier::Remote(connection) => connection.wire_responses().await.map_err(|lost| lost.to_string()),
+            Carrier::Remote(connection) => connection.responses().await.map_err(|lost| lost.to_string()),
             Carrier::Local(connection) => connection.responses().await.ok_or_else(|| ENDED.to_owned()),
         }
     }
 
-    async fn send(&self, batches: &mut Vec<Vec<WireRequest>>) -> Result<(), String> {
+    async fn send(&self, batches: &mut Vec<Vec<Request>>) -> Result<(), String> {
         let requests = batches.drain(..).flatten();
         match self {
             Carrier::Remote(connection) => connection.send(requests).map_err(|lost| lost.to_string()),
@@ -153,7 +153,7 @@ impl Carrier {
 /// Carries requests and responses until the connection or the client ends, and returns how it has ended.
 async fn carry(
     mut carrier: Carrier,
-    mut outgoing: mpsc::UnboundedReceiver<Vec<WireRequest>>,
+    mut outgoing: mpsc::UnboundedReceiver<Vec<Request>>,
     report: &impl Fn(LinkChange) -> bool,
 ) -> LinkChange {
     let mut batches = Vec::new();

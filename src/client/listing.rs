@@ -5,8 +5,8 @@
 
 use std::time::{Duration, Instant};
 
-use raftctl_kv::api::{Consistency, LISTING_IDLE_TIME_MAX, SCAN_ITEMS_MAX};
-use raftctl_kv::codec::client::{Question, WireAsk, encode_query};
+use raftctl_kv::api::{Consistency, LISTING_IDLE_TIME_MAX, RequestBody, SCAN_ITEMS_MAX};
+use raftctl_kv::codec::client::{Question, encode_query};
 use raftctl_kv::state_machine::{LeaseInfo, Order, QueryResponse, RangeQuery, RangeResponse, StoreError, StoreQuery};
 use raftctl_raft::{Index, NodeId};
 
@@ -132,7 +132,7 @@ impl Listing {
 
     async fn ask(&mut self, client: &mut Client, question: &Question, timeout: Duration) -> Result<Page, ListingError> {
         let mut call =
-            async |aim| Found::of(client.call_wire(WireAsk::Query(encode_query(question)), aim, timeout).await?);
+            async |aim| Found::of(client.call(RequestBody::Query(encode_query(question)), aim, timeout).await?);
         let mut found = call(aim_of(question)).await?;
         // Another node has answered if the one with the state was busy or slow for a moment.
         for node in self.keepers.iter().rev() {

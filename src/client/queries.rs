@@ -3,8 +3,8 @@
 
 use std::time::{Duration, Instant};
 
-use raftctl_kv::api::Consistency;
-use raftctl_kv::codec::client::{Question, WireAsk, decode_page, encode_query, released};
+use raftctl_kv::api::{Answer, Consistency, RequestBody};
+use raftctl_kv::codec::client::{Question, decode_page, encode_query};
 use raftctl_kv::state_machine::{
     LeaseId, LeaseInfo, QueryResponse, QueryResult, RangeQuery, RangeResponse, StoreQuery,
 };
@@ -32,7 +32,7 @@ impl Found {
     /// # Errors
     /// The reply belongs to another kind of request, or is of a later version.
     pub fn of(reply: Reply) -> Result<Found, ClientError> {
-        let (result, at) = released::found_in(reply.answer).ok_or_else(|| unexpected_response("a query"))?;
+        let Answer::Found { result, at } = reply.answer else { return Err(unexpected_response("a query")) };
         let (result, leases) = decode_page(result).map_err(|_| unexpected_response("a query"))?;
         Ok(Found { at, result, node: reply.node, leases })
     }
@@ -71,8 +71,7 @@ impl LockHolder {
 
 /// The call with this token for `question`, for callers that keep many calls open. `Found::of` reads the reply.
 pub fn query_call(token: u64, question: &Question, deadline: Instant) -> Call {
-    // `RequestBody` cannot get a variant for queries: programs that use this library match on all variants.
-    let ask = released::query_to_write(&encode_query(question));
+    let ask = RequestBody::Query(encode_query(question));
     Call { token, ask, aim: aim_of(question), deadline }
 }
 
@@ -99,8 +98,8 @@ impl Client {
         timeout: Duration,
     ) -> Result<Found, ClientError> {
         let question = Question::new(query, consistency, at_least);
-        let ask = WireAsk::Query(encode_query(&question));
-        Found::of(self.call_wire(ask, aim_of(&question), timeout).await?)
+        let ask = RequestBody::Query(encode_query(&question));
+        Found::of(self.call(ask, aim_of(&question), timeout).await?)
     }
 
     /// Reads which client holds the lock `name`, or leads in the election of that name, and as of which index.

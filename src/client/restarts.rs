@@ -5,7 +5,6 @@
 
 use raftctl_diagnostic::Code;
 use raftctl_diagnostic::advice::{Wording, raftctl};
-use raftctl_kv::api::ProblemKind;
 use raftctl_kv::api::problems::{Problem, Severity};
 use serde::{Deserialize, Serialize};
 
@@ -58,7 +57,7 @@ pub(crate) fn add_problems(
         let fix = wording.of(raftctl("cluster logs").with(name));
         let silent = problems
             .iter_mut()
-            .find(|problem| problem.kind() == ProblemKind::MemberSilent && problem.node.as_ref() == Some(name));
+            .find(|problem| problem.code == Code::MemberSilent && problem.node.as_ref() == Some(name));
         let next = one.next_start.as_ref().and_then(|next| Some(-seconds_between(next, now)?));
         if let Some(problem) = silent {
             let pause = next.map_or_else(String::new, |seconds| format!(", next {}", until(seconds)));
@@ -70,7 +69,7 @@ pub(crate) fn add_problems(
         } else if let Some(ago) = seconds_between(&one.ended_at, now).filter(|_| one.count > 0) {
             let last = if one.count > 1 { "last " } else { "" };
             let message = format!("{name} crashed and was restarted {times}, {last}{} ago; it {why}", rough(ago));
-            problems.push(Problem::new(Code::MemberRestarted.as_str(), Severity::Warning, Some(name), message, fix));
+            problems.push(Problem::new(Code::MemberRestarted, Severity::Warning, Some(name), message, fix));
         }
     }
     problems.sort_by_key(|problem| core::cmp::Reverse(problem.severity));
@@ -97,10 +96,11 @@ mod tests {
     use super::*;
 
     fn problems(restarts: &NodeRestarts, is_down: bool, now: &str) -> Vec<(&'static str, String, String)> {
-        let down = Problem::new("E0702", Severity::Error, Some("n2"), "n2 is down", "raftctl cluster start n2");
+        let down =
+            Problem::new(Code::MemberSilent, Severity::Error, Some("n2"), "n2 is down", "raftctl cluster start n2");
         let mut problems = Vec::from_iter(is_down.then_some(down));
         add_problems(&mut problems, std::slice::from_ref(restarts), now.parse().unwrap(), &Wording::default());
-        problems.into_iter().map(|problem| (problem.code, problem.message, problem.fix)).collect()
+        problems.into_iter().map(|problem| (problem.code.as_str(), problem.message, problem.fix)).collect()
     }
 
     #[test]

@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, ChangeProblem, RequestBody, SettingsChange};
-use raftctl_kv::codec::client::WireAsk;
 use raftctl_raft::{LogId, Settings, SettingsRevision};
 use raftctl_transport::identity::{DeclarationChange, KeepRequest};
 
@@ -28,16 +27,11 @@ pub struct SettingsInForce {
 
 impl Client {
     /// # Errors
-    /// There is no leader, or its version does not report the settings.
+    /// There is no leader.
     pub async fn settings(&mut self, timeout: Duration) -> Result<SettingsInForce, ClientError> {
-        let reply = self.call(RequestBody::Status, Aim::Leader, timeout).await?;
-        let node = reply.node.clone();
-        let status = status_in(reply)?;
-        let facts = self.facts().remove(&status.id).unwrap_or_default();
-        let (reported, witness) = (facts.settings, facts.witness.map(|witness| witness.address));
-        let (settings, at) = reported.ok_or_else(|| ClientError::Invalid {
-            because: format!("{node}, the leader, runs an older version that cannot change settings"),
-        })?;
+        let status = status_in(self.call(RequestBody::Status, Aim::Leader, timeout).await?)?;
+        let (settings, at) = status.settings.ok_or_else(|| unexpected_response("a request for the settings"))?;
+        let witness = status.witness.map(|witness| witness.address);
         Ok(SettingsInForce { settings, at, is_committed: status.commit >= at.index, witness })
     }
 
@@ -53,7 +47,7 @@ impl Client {
     /// not included.
     ///
     /// # Errors
-    /// There is no leader, its version keeps no history, or this identity is limited to prefixes.
+    /// There is no leader, or this identity is limited to prefixes.
     pub async fn settings_history(&mut self, timeout: Duration) -> Result<Vec<SettingsRevision>, ClientError> {
         let deadline = Instant::now() + timeout;
         loop {
@@ -64,10 +58,7 @@ impl Client {
                 return Err(unexpected_response("a request for the configuration"));
             };
             if config.settings_history.is_empty() {
-                let because = format!(
-                    "{}, the leader, runs an older version that keeps no settings history, or this identity is limited",
-                    reply.node
-                );
+                let because = "the cluster has no history of its settings, or this identity is limited".to_owned();
                 return Err(ClientError::Invalid { because });
             }
             if in_force.is_committed && in_force.at == at {
@@ -87,7 +78,7 @@ impl Client {
     /// The change may be in force after `Unknown`, and is not after any other error.
     pub async fn declare(&mut self, change: &DeclarationChange, timeout: Duration) -> Result<LogId, ClientError> {
         let json = Bytes::from(serde_json::to_vec(change).expect("a change is plain data"));
-        self.repeat_change(WireAsk::Declare(json), timeout).await
+        self.repeat_change(RequestBody::Declare(json), timeout).await
     }
 
     /// Records that this cluster replaces others, and returns the entry once it is committed.
@@ -97,14 +88,14 @@ impl Client {
     #[doc(hidden)]
     pub async fn keep(&mut self, request: &KeepRequest, timeout: Duration) -> Result<LogId, ClientError> {
         let json = Bytes::from(serde_json::to_vec(request).expect("a request is plain data"));
-        self.repeat_change(WireAsk::Keep(json), timeout).await
+        self.repeat_change(RequestBody::Keep(json), timeout).await
     }
 
-    async fn repeat_change(&mut self, ask: WireAsk, timeout: Duration) -> Result<LogId, ClientError> {
+    async fn repeat_change(&mut self, ask: RequestBody, timeout: Duration) -> Result<LogId, ClientError> {
         let deadline = Instant::now() + timeout;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
-            match self.call_wire(ask.clone(), Aim::Leader, left).await {
+            match self.call(ask.clone(), Aim::Leader, left).await {
                 Ok(Reply { answer: Answer::Administered(AdministrationAnswer::Changed { at }), .. }) => return Ok(at),
                 Ok(_) => return Err(unexpected_response("a change of the configuration")),
                 Err(ClientError::Unchanged { problem: ChangeProblem::NotNow, .. }) if left > 2 * RETRY_AFTER => {}
@@ -143,7 +134,7 @@ impl Client {
             }
             let change = Box::new(SettingsChange::new(settings, Some(in_force.at)));
             let left = deadline.saturating_duration_since(Instant::now());
-            match self.call_wire(WireAsk::ChangeSettings(change), Aim::Leader, left).await {
+            match self.call(RequestBody::ChangeSettings(change), Aim::Leader, left).await {
                 Ok(Reply { answer: Answer::Administered(AdministrationAnswer::Changed { at }), .. }) => return Ok(at),
                 Ok(_) => return Err(unexpected_response("a change of settings")),
                 Err(ClientError::Unknown(cause)) => (was_sent, last) = (true, Some(cause)),

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use raftctl_kv::api::{Answer, FilePart, RequestBody, SNAPSHOT_PART_BYTES_MAX};
-use raftctl_kv::codec::client::WireAsk;
 use raftctl_raft::{Index, NodeId, SnapshotId};
 
 use crate::calls::unexpected_response;
@@ -50,7 +49,7 @@ impl Client {
     /// # Errors
     /// The node has no such file any more, is too old for this request, or does not answer in time.
     pub async fn file_part(&mut self, node: NodeId, part: FilePart, timeout: Duration) -> Result<Bytes, ClientError> {
-        match self.call_wire(WireAsk::ReadFile(part), Aim::Node(node), timeout).await? {
+        match self.call(RequestBody::ReadFile(part), Aim::Node(node), timeout).await? {
             Reply { answer: Answer::SnapshotPart(bytes), .. } => Ok(bytes),
             _ => Err(unexpected_response("a request for a file of the log")),
         }

@@ -5,10 +5,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use raftctl_kv::api::{Answer, Refused, RequestBody, StoryPlace, StoryRequest};
-use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, released};
+use raftctl_kv::api::{Answer, Refused, Request, RequestBody, StoryPlace, StoryRequest};
 use raftctl_raft::NodeId;
-use raftctl_story::{Part, Record, State, What};
+use raftctl_story::{Part, Record};
 use raftctl_system::clock::since_boot;
 use raftctl_transport::{BindError, ClientConnection, Dialer};
 use tokio::sync::{mpsc, watch};
@@ -68,8 +67,6 @@ pub enum News {
     Away { because: String },
     /// The node does not allow this client to follow it.
     Refused { because: String },
-    /// The node's version reports only its progress.
-    TooOld,
 }
 
 /// Follows the events of nodes until it is dropped: a subscription, unlike the followers of Raft. Lives inside a tokio
@@ -221,35 +218,31 @@ impl Subscription {
         loop {
             let request = StoryRequest::new(self.place, self.closeness == Closeness::Details, wait);
             let sent_us = since_boot_us();
-            if let Err(lost) = connection.send([WireRequest { id: 1, ask: WireAsk::Story(request) }]) {
+            if let Err(lost) = connection.send([Request { id: 1, ask: RequestBody::Story(request) }]) {
                 return Ok(lost.to_string());
             }
-            let part = match response(&mut connection, wait).await.map(released::story_in) {
+            let part = match response(&mut connection, wait).await {
                 Err(because) => return Ok(because),
-                Ok(WireAnswer::Story(text)) => match Part::read(&text) {
+                Ok(Answer::Story(text)) => match Part::read(&text) {
                     Ok(part) => part,
                     Err(because) => return Ok(because),
                 },
-                Ok(WireAnswer::Plain(Answer::Refused(Refused::Busy))) => {
+                Ok(Answer::Refused(Refused::Busy)) => {
                     sleep(REQUEST_AGAIN_AFTER).await;
                     continue;
                 }
-                Ok(WireAnswer::Plain(Answer::Refused(Refused::Denied { because }))) => {
+                Ok(Answer::Refused(Refused::Denied { because })) => {
                     self.send(News::Refused { because }).await?;
                     // Keeps the connection: if the client closed it, the caller would get `News::Away`.
                     sleep(REQUEST_AGAIN_AFTER).await;
                     continue;
                 }
-                // The node shows no details, because `cluster up` did not start it or it is too old. A node that is too
-                // old refuses the next request as well.
-                Ok(WireAnswer::Plain(Answer::Refused(_))) if self.closeness == Closeness::Details => {
+                // The node shows no details, because `cluster up` did not start it.
+                Ok(Answer::Refused(_)) if self.closeness == Closeness::Details => {
                     self.closeness = Closeness::States;
                     continue;
                 }
-                Ok(_) => {
-                    self.send(News::TooOld).await?;
-                    return self.poll_status(connection).await;
-                }
+                Ok(_) => return Ok("it gave an unexpected response".to_owned()),
             };
             let header = part.header;
             let offset_us = *offset_us.get_or_insert_with(|| offset(sent_us, since_boot_us(), header.now_us));
@@ -267,35 +260,11 @@ impl Subscription {
             wait = if self.closeness == Closeness::States { WAIT_FOR_STATE } else { WAIT };
         }
     }
-
-    /// Follows an older node, which reports only its status.
-    async fn poll_status(&mut self, mut connection: ClientConnection) -> Result<String, Dropped> {
-        loop {
-            let request = WireRequest { id: 1, ask: WireAsk::Plain(RequestBody::Status) };
-            if let Err(lost) = connection.send([request]) {
-                return Ok(lost.to_string());
-            }
-            let status = match response(&mut connection, Duration::ZERO).await {
-                Err(because) => return Ok(because),
-                Ok(WireAnswer::Plain(Answer::Status(status))) => status,
-                Ok(_) => return Ok("it gave an unexpected response".to_owned()),
-            };
-            let name = |id: NodeId| status.members.iter().find(|one| one.id == id).map(|one| one.name.clone());
-            let mut state = State::down(status.name.clone());
-            (state.all, state.up, state.role) = (true, Some(true), Some(status.state.clone()));
-            (state.term, state.leader) = (Some(status.term.0), Some(status.leader.and_then(name).unwrap_or_default()));
-            (state.first, state.durable) = (Some(status.first.0), Some(status.durable.0));
-            (state.commit, state.applied) = (Some(status.commit.0), Some(status.applied.0));
-            let records = vec![Record::new(since_boot_us(), What::State(state))];
-            self.send(News::Records { records, has_more: false }).await?;
-            sleep(WAIT_FOR_STATE).await;
-        }
-    }
 }
 
 /// Waits for the response to the only open request, which the node may hold for `wait`.
-async fn response(connection: &mut ClientConnection, wait: Duration) -> Result<WireAnswer, String> {
-    match timeout(wait + RESPONSE_TIME_MAX, connection.wire_responses()).await {
+async fn response(connection: &mut ClientConnection, wait: Duration) -> Result<Answer, String> {
+    match timeout(wait + RESPONSE_TIME_MAX, connection.responses()).await {
         Ok(Ok(mut responses)) => Ok(responses.pop().expect("there is one at least").answer),
         Ok(Err(lost)) => Err(lost.to_string()),
         Err(_) => Err("it does not answer".to_owned()),

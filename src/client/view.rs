@@ -4,7 +4,6 @@
 //! Pure: it is made from the members' answers and from facts about local processes. `api::judgement` decides what works
 //! and what can be lost.
 
-use core::ops::Deref;
 use core::time::Duration;
 use std::collections::BTreeMap;
 
@@ -13,7 +12,7 @@ use raftctl_diagnostic::advice::{Advice, Wording, raftctl};
 use raftctl_kv::api::judgement::{Known, Voter};
 use raftctl_kv::api::problems::{self, Problem, Severity};
 use raftctl_kv::api::{
-    HEARD_TIMEOUTS, Judgement, MemberHealth, MemberKind, NodeFacts, NodeState, NodeStatus, ProblemKind, ProgramFacts,
+    HEARD_TIMEOUTS, Judgement, MemberFault, MemberHealth, MemberKind, NodeState, NodeStatus, ProgramFacts,
 };
 use raftctl_raft::quorum::majority;
 use raftctl_raft::{Index, NodeId};
@@ -27,15 +26,12 @@ use crate::{ClientError, Endpoint};
 mod backup;
 mod checks;
 mod digests;
-mod document;
 mod lag;
-mod states;
 mod witness;
 mod writes;
 
 pub use backup::BackupView;
 pub use checks::ChecksView;
-pub use states::MemberFault;
 pub use witness::WitnessView;
 
 /// Seconds after its start in which a member need not have reached the leader yet.
@@ -71,10 +67,10 @@ pub struct DiskView {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DiskMember {
     pub id: NodeId,
-    pub role: &'static str,
+    pub role: MemberKind,
 }
 
-/// Most of the JSON document `raftctl.status/v1`. `ClusterReport` has all of it.
+/// The JSON document `raftctl.status/v1` without its field `schema`.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ClusterView {
     pub time: String,
@@ -94,6 +90,26 @@ pub struct ClusterView {
     pub problems: Vec<Problem>,
     pub next_stop: Option<Expiration>,
     pub members: Vec<MemberView>,
+    pub judgement: Judgement,
+    /// Nodes that died and were restarted automatically; null when no process restarts nodes.
+    pub restarts: Option<Vec<NodeRestarts>>,
+    /// Whether programs written for etcd need a user and a password.
+    pub etcd_auth: bool,
+    /// The witness; none if the cluster has none.
+    pub witness: Option<WitnessView>,
+    /// The earliest state to which the logs of a member that answers lead back.
+    pub back_to: Option<BackTo>,
+    /// The continuous backup; none if no member that answers has one.
+    pub backup: Option<BackupView>,
+    /// The copies of the user's program on members that answer, by the names of these.
+    #[serde(skip)]
+    pub programs: BTreeMap<String, ProgramFacts>,
+    /// The last entry that the leader knows to be durable at each other member.
+    #[serde(skip)]
+    pub matched: BTreeMap<NodeId, Index>,
+    /// Time within which a member that keeps up applies a committed entry.
+    #[serde(skip)]
+    pub catch_up_time: Duration,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -115,13 +131,13 @@ pub struct Expiration {
 pub struct MemberView {
     pub name: String,
     pub id: String,
-    pub role: Option<String>,
+    pub role: Option<MemberKind>,
     /// A learner that becomes a voter once it has caught up.
     pub rising: bool,
     pub address: String,
-    pub state: String,
+    pub state: NodeState,
     pub reachable: bool,
-    pub fault: Option<&'static str>,
+    pub fault: Option<MemberFault>,
     pub term: Option<u64>,
     pub durable: Option<u64>,
     pub commit: Option<u64>,
@@ -146,6 +162,11 @@ pub struct MemberView {
     pub cert_expires: Option<String>,
     pub elections: Option<u64>,
     pub digest: Option<DigestView>,
+    /// Address at which it serves programs written for etcd.
+    pub etcd: Option<String>,
+    /// The id of its build.
+    pub build: Option<String>,
+    pub checks: Option<ChecksView>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -159,8 +180,6 @@ type Answers = [(Endpoint, Result<NodeStatus, ClientError>)];
 /// Facts in addition to the members' answers.
 #[derive(Clone, Debug, Default)]
 pub struct Evidence {
-    /// Facts that nodes sent with their statuses: `Client::facts`.
-    pub facts: BTreeMap<NodeId, NodeFacts>,
     /// The voters in the newest configuration on each disk that was read; two sets if it is joint.
     pub voters_on_disks: BTreeMap<NodeId, Vec<Vec<NodeId>>>,
     /// Records of the process that restarts nodes when they die; none when there is no such process.
@@ -173,39 +192,9 @@ pub struct Evidence {
     pub ca_directory: Option<String>,
     /// How advice names this cluster.
     pub wording: Wording,
-    /// `ClusterReport::committed` of the report with which a health check began. Only entries up to this one count as
+    /// `ClusterView::committed` of the report with which a health check began. Only entries up to this one count as
     /// lag, so a member that keeps up soon has none, even while clients write.
     pub committed_earlier: Option<Index>,
-}
-
-/// The JSON document `raftctl.status/v1` without its field `schema`: the view, the judgement behind it, and more.
-#[derive(Clone, Debug, PartialEq)]
-pub struct ClusterReport {
-    pub view: ClusterView,
-    pub judgement: Judgement,
-    /// Nodes that died and were restarted automatically; null when no process restarts nodes.
-    pub restarts: Option<Vec<NodeRestarts>>,
-    /// Addresses at which members that answer serve programs written for etcd.
-    pub etcd: BTreeMap<NodeId, String>,
-    /// Whether these programs need a user and a password.
-    pub etcd_auth: bool,
-    /// The copies of the user's program on members that answer, by the names of these. The JSON document does not have
-    /// them.
-    pub programs: BTreeMap<String, ProgramFacts>,
-    /// The witness; none if the cluster has none.
-    pub witness: Option<WitnessView>,
-    /// The earliest state to which the logs of a member that answers lead back.
-    pub back_to: Option<BackTo>,
-    /// The continuous backup; none if no member that answers has one.
-    pub backup: Option<BackupView>,
-    /// The build ids of members that answer and report one, by the ids that `MemberView` has.
-    pub builds: BTreeMap<String, String>,
-    /// The last entry that the leader knows to be durable at each other member. The JSON document does not have them.
-    pub matched: BTreeMap<NodeId, Index>,
-    /// Time within which a member that keeps up applies a committed entry. The JSON document does not have it.
-    pub catch_up_time: Duration,
-    /// The self-checks of members that answer and make them, by the ids that `MemberView` has.
-    pub checks: BTreeMap<String, ChecksView>,
 }
 
 /// An earlier state that users can still get.
@@ -220,9 +209,9 @@ pub struct BackTo {
 }
 
 impl BackTo {
-    fn of(answers: &Answers, facts: &BTreeMap<NodeId, NodeFacts>) -> Option<BackTo> {
+    fn of(answers: &Answers) -> Option<BackTo> {
         let known = answers.iter().filter_map(|(_, status)| status.as_ref().ok());
-        let states = known.filter_map(|status| Some((facts.get(&status.id)?.oldest_state?, &status.name)));
+        let states = known.filter_map(|status| Some((status.oldest_state?, &status.name)));
         let (oldest, node) = states.min()?;
         let seconds = i64::try_from(oldest.wall_ms.div_ceil(1_000)).ok()?;
         let time = jiff::Timestamp::from_second(seconds).ok()?;
@@ -230,21 +219,13 @@ impl BackTo {
     }
 }
 
-impl Deref for ClusterReport {
-    type Target = ClusterView;
-
-    fn deref(&self) -> &ClusterView {
-        &self.view
-    }
-}
-
-impl ClusterReport {
+impl ClusterView {
     pub fn of(
         answers: &Answers,
         evidence: &Evidence,
         local: &BTreeMap<NodeId, LocalProcess>,
         now: jiff::Timestamp,
-    ) -> ClusterReport {
+    ) -> ClusterView {
         let known = || answers.iter().filter_map(|(_, status)| status.as_ref().ok());
         let leader = known().filter(|status| status.is_leader()).max_by_key(|status| status.term);
         let newest = leader.or_else(|| known().max_by_key(|status| (status.config_index, status.term)));
@@ -258,50 +239,23 @@ impl ClusterReport {
                 member.lag = member.applied.map(|applied| committed.0.saturating_sub(applied));
             }
         }
-        view.note_faults(&evidence.facts);
         view.copy_judgement(&judgement);
         view.next_stop = view.next_stop(known().filter_map(|status| status.authority_expires.clone()).min());
-        view.problems = view.problems(answers, leader, evidence, &judgement, now);
+        view.problems = view.problems(answers, leader, evidence, &judgement);
         restarts::add_problems(
             &mut view.problems,
             evidence.restarts.as_deref().unwrap_or_default(),
             now,
             &evidence.wording,
         );
-        let etcd =
-            known().filter_map(|status| Some((status.id, evidence.facts.get(&status.id)?.etcd.clone()?))).collect();
-        let newest_facts = leader.or(newest).and_then(|status| evidence.facts.get(&status.id));
-        let etcd_auth = newest_facts.is_some_and(|facts| facts.etcd_auth);
-        let program = |status: &NodeStatus| evidence.facts.get(&status.id)?.program.clone();
-        let programs = known().filter_map(|status| Some((status.name.clone(), program(status)?))).collect();
-        let witness = WitnessView::of(answers, &evidence.facts, &view, &judgement);
-        if witness.as_ref().is_some_and(|witness| witness.used) {
+        view.witness = WitnessView::of(answers, &view, &judgement);
+        if view.witness.as_ref().is_some_and(|witness| witness.used) {
             // With a witness, two voters do tolerate a failure.
-            view.problems.retain(|problem| problem.kind() != ProblemKind::EvenVoters);
+            view.problems.retain(|problem| problem.code != Code::EvenVoters);
         }
-        view.problems.extend(witness::split_problem(answers, &evidence.facts));
-        let backup = BackupView::of(leader, &evidence.facts);
-        view.problems.extend(backup.iter().flat_map(|backup| backup.problems(answers, &evidence.facts)));
-        let (restarts, back_to) = (evidence.restarts.clone(), BackTo::of(answers, &evidence.facts));
-        let build = |status: &NodeStatus| evidence.facts.get(&status.id)?.build.clone();
-        let builds = known().filter_map(|status| Some((status.id.0.to_string(), build(status)?))).collect();
-        let matched =
-            leader.iter().flat_map(|status| &status.members).filter_map(|one| Some((one.id, one.matched?))).collect();
-        ClusterReport {
-            view,
-            judgement,
-            restarts,
-            etcd,
-            etcd_auth,
-            programs,
-            witness,
-            back_to,
-            backup,
-            builds,
-            matched,
-            catch_up_time: lag::catch_up_time(leader),
-            checks: ChecksView::of_members(answers, &evidence.facts),
-        }
+        view.problems.extend(witness::split_problem(answers));
+        view.problems.extend(view.backup.iter().flat_map(|backup| backup.problems(answers)));
+        ClusterView { judgement, restarts: evidence.restarts.clone(), ..view }
     }
 }
 
@@ -313,12 +267,10 @@ fn judge(
     leader: Option<&NodeStatus>,
     newest: Option<&NodeStatus>,
 ) -> Judgement {
-    let nothing = NodeFacts::default();
-    let facts = |status: &NodeStatus| evidence.facts.get(&status.id).unwrap_or(&nothing);
     let mut known = Known::default();
-    answers.iter().filter_map(|(_, status)| status.as_ref().ok()).for_each(|status| known.hear(status, facts(status)));
-    let has_answered = |id: NodeId| answers.iter().any(|(endpoint, status)| endpoint.id == id && status.is_ok());
-    for (id, process) in local.iter().filter(|(id, _)| !has_answered(**id)) {
+    answers.iter().filter_map(|(_, status)| status.as_ref().ok()).for_each(|status| known.hear(status));
+    let answer_of = |id: NodeId| answers.iter().find(|(endpoint, _)| endpoint.id == id)?.1.as_ref().ok();
+    for (id, process) in local.iter().filter(|(id, _)| answer_of(**id).is_none()) {
         if process.paused {
             known.against.insert(*id, MemberHealth::Paused);
         } else if !process.running {
@@ -326,27 +278,25 @@ fn judge(
         }
     }
     if let Some(leader) = leader {
-        let mut judged = Judgement::by_leader(leader, facts(leader), &known);
+        let mut judged = Judgement::by_leader(leader, &known);
         // Only a voter itself knows whether it reaches the witness.
         let has_witness = |id: &NodeId| {
-            let witness = evidence.facts.get(id).and_then(|facts| facts.witness.as_ref());
-            has_answered(*id) && witness.is_some_and(|witness| witness.is_alone || witness.is_usable())
+            let witness = answer_of(*id).and_then(|status| status.witness.as_ref());
+            witness.is_some_and(|witness| witness.is_alone || witness.is_usable())
         };
         let without = judged.voter_sets.concat().into_iter().filter(|id| !has_witness(id));
         without.for_each(|id| judged.note_without_witness(id));
         for status in answers.iter().filter_map(|(_, status)| status.as_ref().ok()) {
-            judged.note_refusal(status, facts(status));
+            judged.note_refusal(status);
         }
         return judged;
     }
     let Some(newest) = newest else { return judge_disks(answers, evidence, local, &known) };
     let has_no_leader = |id: NodeId| {
-        let answer =
-            answers.iter().find(|(endpoint, _)| endpoint.id == id).and_then(|(_, status)| status.as_ref().ok());
         let is_stopped = matches!(known.against.get(&id), Some(MemberHealth::Down | MemberHealth::Paused));
-        is_stopped || answer.is_some_and(|status| status.leader.is_none())
+        is_stopped || answer_of(id).is_some_and(|status| status.leader.is_none())
     };
-    Judgement::without_leader(newest, facts(newest), &known, has_no_leader)
+    Judgement::without_leader(newest, &known, has_no_leader)
 }
 
 fn judge_disks(
@@ -360,7 +310,7 @@ fn judge_disks(
         let endpoint = answers.iter().map(|(endpoint, _)| endpoint).find(|endpoint| endpoint.id == id);
         endpoint.map_or_else(|| id.numbered(), |endpoint| endpoint.name.clone())
     };
-    let voters = || disk.members.iter().filter(|member| member.kind() == MemberKind::Voter).map(|member| member.id);
+    let voters = || disk.members.iter().filter(|member| member.role == MemberKind::Voter).map(|member| member.id);
     let sets = evidence.voters_on_disks.get(&id).cloned().unwrap_or_else(|| vec![voters().collect()]);
     Judgement::unanswered(voters().map(|id| (id, name(id))).collect(), sets, known)
 }
@@ -372,10 +322,6 @@ fn newest_disk(local: &BTreeMap<NodeId, LocalProcess>) -> Option<(NodeId, &DiskV
 }
 
 impl ClusterView {
-    pub fn of(answers: &Answers, local: &BTreeMap<NodeId, LocalProcess>, now: jiff::Timestamp) -> ClusterView {
-        ClusterReport::of(answers, &Evidence::default(), local, now).view
-    }
-
     /// The view without the results of the judgement.
     fn of_answers(
         answers: &Answers,
@@ -384,6 +330,7 @@ impl ClusterView {
         newest: Option<&NodeStatus>,
         now: jiff::Timestamp,
     ) -> ClusterView {
+        let known = || answers.iter().filter_map(|(_, status)| status.as_ref().ok());
         // A removed node is no member, even while its process still answers.
         let is_member = |id: NodeId| newest.is_none_or(|status| status.members.iter().any(|member| member.id == id));
         let members: Vec<MemberView> = answers
@@ -392,13 +339,13 @@ impl ClusterView {
             .map(|(endpoint, status)| member(endpoint, status.as_ref().ok(), leader, newest, local))
             .collect();
         let voters_reachable =
-            members.iter().filter(|member| member.reachable && member.kind() == Some(MemberKind::Voter)).count();
+            members.iter().filter(|member| member.reachable && member.role == Some(MemberKind::Voter)).count();
         ClusterView {
             time: now.to_string(),
             cluster: newest.map(|status| status.cluster.clone()),
             cluster_id: newest.map(|status| status.cluster_id.clone()),
             leader: leader.map(|status| status.name.clone()),
-            term: answers.iter().filter_map(|(_, status)| Some(status.as_ref().ok()?.term.0)).max(),
+            term: known().map(|status| status.term.0).max(),
             writable: false,
             quorum: None,
             voters: None,
@@ -413,6 +360,19 @@ impl ClusterView {
             problems: Vec::new(),
             next_stop: None,
             members,
+            judgement: Judgement::default(),
+            restarts: None,
+            etcd_auth: newest.is_some_and(|status| status.etcd_auth),
+            witness: None,
+            back_to: BackTo::of(answers),
+            backup: BackupView::of(leader.into_iter().chain(known())),
+            programs: known().filter_map(|status| Some((status.name.clone(), status.program.clone()?))).collect(),
+            matched: leader
+                .iter()
+                .flat_map(|one| &one.members)
+                .filter_map(|one| Some((one.id, one.matched?)))
+                .collect(),
+            catch_up_time: lag::catch_up_time(leader),
         }
     }
 
@@ -457,7 +417,7 @@ impl ClusterView {
             let id_text = id.0.to_string();
             let Some(member) = self.members.iter_mut().find(|member| member.id == id_text) else { continue };
             let configured = newest.members.iter().find(|one| one.id == *id);
-            member.role = configured.map(|one| one.role.to_owned());
+            member.role = configured.map(|one| one.role);
             member.term = process.disk.as_ref().and_then(|disk| disk.term);
             member.durable = process.disk.as_ref().and_then(|disk| disk.durable);
             let snapshot = process.disk.as_ref().and_then(|disk| disk.snapshot.clone());
@@ -478,11 +438,10 @@ impl ClusterView {
         leader: Option<&NodeStatus>,
         evidence: &Evidence,
         judgement: &Judgement,
-        now: jiff::Timestamp,
     ) -> Vec<Problem> {
         let error_of = |member: &MemberView| {
             // If the process of a member is down, another node answers at its address.
-            if member.node_state() == NodeState::Down {
+            if member.state == NodeState::Down {
                 return None;
             }
             let (_, status) = answers.iter().find(|(endpoint, _)| endpoint.id.0.to_string() == member.id)?;
@@ -501,41 +460,26 @@ impl ClusterView {
             let is_heard = keeps_up || (!is_voter(member) && member.last_contact_ms.is_some_and(|age| age <= fresh_ms));
             let heard_by = self.leader.as_deref().filter(|_| is_heard);
             let problem = refused.or_else(|| member_problem(member, heard_by, evidence));
-            let problem = problem.or_else(|| lag::far_behind(member, leader?, evidence));
+            let problem = problem.or_else(|| lag::far_behind(member, leader?));
             problems.extend(problem.filter(|problem| !problems.contains(problem)));
         }
-        let nothing = NodeFacts::default();
         for status in answers.iter().filter_map(|(_, status)| status.as_ref().ok()) {
-            let facts = evidence.facts.get(&status.id).unwrap_or(&nothing);
-            problems.extend(problems::of_node_worded(status, facts, now, wording));
+            problems.extend(problems::of_node(status, wording));
         }
         add_reported(answers, evidence, &mut problems);
         let of_voters: Vec<Problem> =
             judgement.voters.iter().filter_map(|voter| self.voter_problem(voter, &problems, wording)).collect();
         problems.extend(of_voters);
-        let known = || answers.iter().filter_map(|(_, status)| status.as_ref().ok());
-        let is_older = |status: &&NodeStatus| !evidence.facts.get(&status.id).unwrap_or(&nothing).reports_expiries;
-        let authority = known().filter(is_older).filter_map(|status| status.authority_expires.as_deref()).min();
-        let renewal = wording.of(raftctl("cert rotate").with("--ca"));
-        problems.extend(problems::of_certificate("the CA", None, authority, now, &renewal));
         if let Some(voters) = self.voters
             && voters.is_multiple_of(2)
         {
             let message = format!("{voters} voters tolerate no more failures than {} would", voters - 1);
-            problems.push(Problem::new(
-                Code::EvenVoters.as_str(),
-                Severity::Info,
-                None,
-                message,
-                "use an odd number of voters",
-            ));
+            problems.push(Problem::new(Code::EvenVoters, Severity::Info, None, message, "use an odd number of voters"));
         }
         problems.extend(self.digest_problems(&problems, wording));
         problems.extend(self.version_problem(wording));
         // Commands name the first problem as the cause, and this one explains why there is no leader.
-        problems.sort_by_key(|problem| {
-            core::cmp::Reverse((problem.severity, problem.kind() == ProblemKind::BehindArchive))
-        });
+        problems.sort_by_key(|problem| core::cmp::Reverse((problem.severity, problem.code == Code::BehindArchive)));
         problems
     }
 
@@ -547,39 +491,30 @@ impl ClusterView {
         running >= majority(voters().count())
     }
 
-    /// Notes members that are slow or lossy on purpose, which only their additional facts show.
-    fn note_faults(&mut self, facts: &BTreeMap<NodeId, NodeFacts>) {
-        for member in self.members.iter_mut().filter(|member| member.reachable) {
-            let word =
-                facts.iter().find(|(id, _)| id.0.to_string() == member.id).and_then(|(_, one)| one.faults.word());
-            member.fault = member.fault.or(word);
-        }
-    }
-
     /// The problem of a voter that answers this client but does not count towards a majority, unless a known problem
     /// explains it already.
     fn voter_problem(&self, voter: &Voter, known: &[Problem], wording: &Wording) -> Option<Problem> {
         let (name, leader) = (voter.name.as_str(), self.leader.as_deref()?);
-        let is_cut = known.iter().any(|one| {
-            one.kind() == ProblemKind::LinksCut && [Some(name), Some(leader)].contains(&one.node.as_deref())
-        });
-        let explains = |kind| {
+        let is_cut = known
+            .iter()
+            .any(|one| one.code == Code::LinksCut && [Some(name), Some(leader)].contains(&one.node.as_deref()));
+        let explains = |code| {
             matches!(
-                kind,
-                ProblemKind::CertificateRefused
-                    | ProblemKind::ClockSkew
-                    | ProblemKind::MemberSilent
-                    | ProblemKind::MemberPaused
-                    | ProblemKind::MemberBehind
-                    | ProblemKind::ReplicasDiffer
-                    | ProblemKind::DiskFull
-                    | ProblemKind::CopiedDirectory
-                    | ProblemKind::EntriesLost
+                code,
+                Code::CertificateRefused
+                    | Code::ClockSkew
+                    | Code::MemberSilent
+                    | Code::MemberPaused
+                    | Code::MemberBehind
+                    | Code::ReplicasDiffer
+                    | Code::DiskFull
+                    | Code::CopiedDirectory
+                    | Code::EntriesLost
             )
         };
-        let lacks_memory = |one: &Problem| one.kind() == ProblemKind::MemoryShort && one.severity == Severity::Error;
+        let lacks_memory = |one: &Problem| one.code == Code::MemoryShort && one.severity == Severity::Error;
         let is_explained =
-            known.iter().any(|one| one.node.as_deref() == Some(name) && (explains(one.kind()) || lacks_memory(one)));
+            known.iter().any(|one| one.node.as_deref() == Some(name) && (explains(one.code) || lacks_memory(one)));
         // A member that has just started needs a moment to reach the leader.
         let has_just_started = self.members.iter().any(|one| one.name == name && self.has_just_started(one));
         let (severity, message, fix) = match voter.standing {
@@ -598,7 +533,7 @@ impl ClusterView {
             ),
             _ => return None,
         };
-        (!is_explained).then(|| Problem::new(Code::VoterLagging.as_str(), severity, Some(name), message, fix))
+        (!is_explained).then(|| Problem::new(Code::VoterLagging, severity, Some(name), message, fix))
     }
 
     fn has_just_started(&self, member: &MemberView) -> bool {
@@ -623,7 +558,7 @@ impl ClusterView {
             "; on this machine: ",
             raftctl("cluster restart").with("--rolling"),
         ));
-        (oldest < newest).then(|| Problem::new(Code::VersionsDiffer.as_str(), Severity::Info, None, message, fix))
+        (oldest < newest).then(|| Problem::new(Code::VersionsDiffer, Severity::Info, None, message, fix))
     }
 }
 
@@ -631,12 +566,11 @@ impl ClusterView {
 /// first.
 fn add_reported(answers: &Answers, evidence: &Evidence, problems: &mut Vec<Problem>) {
     let known = answers.iter().filter_map(|(_, status)| status.as_ref().ok());
-    let known = known.filter_map(|status| Some((status, evidence.facts.get(&status.id)?)));
-    let (leading, others): (Vec<_>, Vec<_>) = known.partition(|(status, _)| status.is_leader());
-    for (_, facts) in leading.into_iter().chain(others) {
+    let (leading, others): (Vec<_>, Vec<_>) = known.partition(|status| status.is_leader());
+    for status in leading.into_iter().chain(others) {
         // One node may have several problems with the same code, such as one for each retired node.
         let of_others = problems.len();
-        for problem in &facts.problems {
+        for problem in &status.problems {
             // A note of one node must not hide a warning of another.
             let is_same = |one: &Problem| {
                 one.code == problem.code && one.node == problem.node && one.severity >= problem.severity
@@ -650,7 +584,7 @@ fn add_reported(answers: &Answers, evidence: &Evidence, problems: &mut Vec<Probl
 }
 
 fn is_voter(member: &MemberView) -> bool {
-    member.kind() != Some(MemberKind::Learner)
+    member.role != Some(MemberKind::Learner)
 }
 
 /// The problem of a member that does not answer. `heard_by` is the leader that is in touch with it.
@@ -659,23 +593,17 @@ fn member_problem(member: &MemberView, heard_by: Option<&str>, evidence: &Eviden
     if !member.reachable && evidence.hidden.contains(&member.name) {
         let message = format!("{name} does not answer here: it runs in another container or on another machine");
         let fix = format!("run raftctl there, or make {} reachable from here", member.address);
-        return Some(Problem::new(Code::MemberSilent.as_str(), Severity::Error, Some(name), message, fix));
+        return Some(Problem::new(Code::MemberSilent, Severity::Error, Some(name), message, fix));
     }
-    if member.injected_fault() == Some(MemberFault::Paused) {
+    if member.fault == Some(MemberFault::Paused) {
         let fix = wording.of(raftctl("cluster resume").with(name));
-        return Some(Problem::new(
-            Code::MemberPaused.as_str(),
-            Severity::Error,
-            Some(name),
-            format!("{name} is paused"),
-            fix,
-        ));
+        return Some(Problem::new(Code::MemberPaused, Severity::Error, Some(name), format!("{name} is paused"), fix));
     }
     if !member.reachable && heard_by.is_none() && !is_for_others(&member.address) {
         let message = format!("{name} does not answer: its advertised address {} is unreachable", member.address);
         let restart = raftctl("node").with("--data-dir DIR --advertise HOST:PORT");
         let fix = wording.of(("on its machine: ", restart, "; or remove it: ", raftctl("member remove").with(name)));
-        return Some(Problem::new(Code::AddressUnreachable.as_str(), Severity::Error, Some(name), message, fix));
+        return Some(Problem::new(Code::AddressUnreachable, Severity::Error, Some(name), message, fix));
     }
     let start = start_advice(member, evidence).map(|advice| wording.of(advice));
     if !member.reachable && !is_voter(member) && heard_by.is_none() {
@@ -683,11 +611,11 @@ fn member_problem(member: &MemberView, heard_by: Option<&str>, evidence: &Eviden
         let fix = start.unwrap_or_else(|| {
             wording.of(("start it again; only if it is gone for good: ", raftctl("member remove").with(name)))
         });
-        return Some(Problem::new(Code::LearnerSilent.as_str(), Severity::Warning, Some(name), message, fix));
+        return Some(Problem::new(Code::LearnerSilent, Severity::Warning, Some(name), message, fix));
     }
     if !member.reachable {
         let (message, fix) = match (start, heard_by) {
-            (Some(start), _) if member.node_state() == NodeState::Down => (format!("{name} is down"), start),
+            (Some(start), _) if member.state == NodeState::Down => (format!("{name} is down"), start),
             (_, Some(leader)) => (
                 format!("{name} does not answer here, but {leader}, the leader, can reach it"),
                 format!(
@@ -706,7 +634,7 @@ fn member_problem(member: &MemberView, heard_by: Option<&str>, evidence: &Eviden
             }
         };
         let severity = if is_voter(member) { Severity::Error } else { Severity::Warning };
-        return Some(Problem::new(Code::MemberSilent.as_str(), severity, Some(name), message, fix));
+        return Some(Problem::new(Code::MemberSilent, severity, Some(name), message, fix));
     }
     None
 }
@@ -715,7 +643,7 @@ fn member_problem(member: &MemberView, heard_by: Option<&str>, evidence: &Eviden
 /// damaged or gone.
 fn start_advice(member: &MemberView, evidence: &Evidence) -> Option<Advice> {
     let start = raftctl("cluster start").with(&member.name);
-    if member.node_state() == NodeState::Down {
+    if member.state == NodeState::Down {
         return Some(start.into());
     }
     let firewalls = format!("; if it already runs, check that firewalls allow UDP traffic to {}", member.address);
@@ -738,19 +666,22 @@ fn member(
     let address = advertised.unwrap_or(&endpoint.address);
     let number = |index: fn(&NodeStatus) -> Index| status.map(|status| index(status).0);
     let state = match (status, process) {
-        (Some(status), _) => status.state.clone(),
-        (None, Some(process)) if !process.running => "down".to_owned(),
-        (None, _) => "unreachable".to_owned(),
+        (Some(status), _) => status.state,
+        (None, Some(process)) if !process.running => NodeState::Down,
+        (None, _) => NodeState::Unreachable,
     };
     MemberView {
         name: configured.map_or_else(|| endpoint.name.clone(), |member| member.name.clone()),
         id: endpoint.id.0.to_string(),
-        role: configured.map(|member| member.role.clone()),
+        role: configured.map(|member| member.role),
         rising: configured.is_some_and(|member| member.rising),
         address: address.clone(),
         state,
         reachable: status.is_some(),
-        fault: states::fault(status, process),
+        fault: match process {
+            Some(process) if process.paused => Some(MemberFault::Paused),
+            _ => status.and_then(NodeStatus::fault),
+        },
         term: status.map(|status| status.term.0),
         durable: number(|status| status.durable),
         commit: number(|status| status.commit),
@@ -774,6 +705,9 @@ fn member(
         digest: status
             .and_then(|status| status.digest.as_ref())
             .map(|(index, hash)| DigestView { index: index.0, hash: hash.clone() }),
+        etcd: status.and_then(|status| status.etcd.clone()),
+        build: status.and_then(|status| status.build.clone()),
+        checks: status.and_then(ChecksView::of),
     }
 }
 
@@ -786,11 +720,37 @@ mod tests {
     use super::*;
     use crate::Cause;
 
+    fn view_at(answers: &Answers, local: &BTreeMap<NodeId, LocalProcess>, now: jiff::Timestamp) -> ClusterView {
+        view_with(answers, &Evidence::default(), local, now)
+    }
+
+    /// Gives the leader the standings that its contacts and the members' logs imply.
+    fn view_with(
+        answers: &Answers,
+        evidence: &Evidence,
+        local: &BTreeMap<NodeId, LocalProcess>,
+        now: jiff::Timestamp,
+    ) -> ClusterView {
+        let mut answers = answers.to_vec();
+        for leader in answers.iter_mut().filter_map(|(_, status)| status.as_mut().ok()).filter(|one| one.is_leader()) {
+            let heard_ms = u64::from(HEARD_TIMEOUTS) * leader.election_timeout_ms;
+            let standing = |member: &raftctl_kv::api::MemberStatus| match (member.last_contact_ms, member.matched) {
+                _ if member.id == leader.id => MemberHealth::KeepsUp,
+                (age_ms, _) if age_ms.is_none_or(|age_ms| age_ms > heard_ms) => MemberHealth::Silent,
+                (_, Some(matched)) if matched.0 + 1_000 >= leader.commit.0 => MemberHealth::KeepsUp,
+                (_, Some(_)) => MemberHealth::Behind,
+                (_, None) => MemberHealth::Unknown,
+            };
+            leader.standings = leader.members.iter().map(|member| (member.id, standing(member))).collect();
+        }
+        ClusterView::of(&answers, evidence, local, now)
+    }
+
     fn answers(reachable: &[u64]) -> Vec<(Endpoint, Result<NodeStatus, ClientError>)> {
         let member = |id: u64| MemberStatus {
             id: NodeId(id),
             name: format!("n{id}"),
-            role: "voter".to_owned(),
+            role: MemberKind::Voter,
             matched: Some(Index(9)),
             last_contact_ms: reachable.contains(&id).then_some(0),
             ..MemberStatus::default()
@@ -798,7 +758,7 @@ mod tests {
         let status = |id: u64| NodeStatus {
             id: NodeId(id),
             name: format!("n{id}"),
-            state: if id == 1 { "leader" } else { "follower" }.to_owned(),
+            state: if id == 1 { NodeState::Leader } else { NodeState::Follower },
             leader: Some(NodeId(1)),
             term: Term(2),
             commit: Index(9),
@@ -821,7 +781,7 @@ mod tests {
     }
 
     fn view_of(answers: &Answers) -> ClusterView {
-        ClusterView::of(answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH)
+        view_at(answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH)
     }
 
     #[test]
@@ -837,10 +797,10 @@ mod tests {
     fn tolerated_failures_are_counted_from_the_nodes_that_answer_now() {
         let two = view(&[1, 2]);
         assert_eq!((two.writable, two.voters_reachable, two.tolerates_failures), (true, 2, 0));
-        assert_eq!(two.problems.iter().map(|one| one.code).collect::<Vec<_>>(), ["E0702"]);
+        assert_eq!(two.problems.iter().map(|one| one.code.as_str()).collect::<Vec<_>>(), ["E0702"]);
         let one = view(&[1]);
         assert_eq!((one.writable, one.tolerates_failures), (false, 0));
-        assert!(one.problems.iter().any(|problem| problem.code == "E0701"));
+        assert!(one.problems.iter().any(|problem| problem.code.as_str() == "E0701"));
     }
 
     #[test]
@@ -848,25 +808,25 @@ mod tests {
         let mut answers = answers(&[1, 2]);
         for (_, status) in answers.iter_mut() {
             let Ok(status) = status else { continue };
-            status.members[2].role = "learner".to_owned();
+            status.members[2].role = MemberKind::Learner;
             status.speaks = u16::try_from(status.id.0).unwrap();
         }
-        let view = ClusterView::of(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
-        let codes = |view: &ClusterView| view.problems.iter().map(|one| one.code).collect::<Vec<_>>();
+        let view = view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
+        let codes = |view: &ClusterView| view.problems.iter().map(|one| one.code.as_str()).collect::<Vec<_>>();
         assert_eq!(codes(&view), ["E0714", "E0704", "E0715"]);
         assert!(view.problems[0].fix.ends_with("raftctl member remove n3"), "{:?}", view.problems[0]);
         for (_, status) in answers.iter_mut() {
             let Ok(status) = status else { continue };
             (status.election_timeout_ms, status.members[2].last_contact_ms) = (500, Some(20));
         }
-        let view = ClusterView::of(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
+        let view = view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
         assert_eq!(codes(&view), ["E0702", "E0704", "E0715"]);
         assert!(view.problems[0].message.contains("n1, the leader, can reach it"), "{:?}", view.problems[0]);
         for (_, status) in answers.iter_mut() {
             let Ok(status) = status else { continue };
             status.members.pop();
         }
-        let view = ClusterView::of(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
+        let view = view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
         assert_eq!((view.members.len(), codes(&view)), (2, vec!["E0704", "E0715"]));
     }
 
@@ -879,7 +839,7 @@ mod tests {
 
     #[test]
     fn a_stopped_cluster_shows_what_its_disks_hold() {
-        let members = (1..=3).map(|id| DiskMember { id: NodeId(id), role: "voter" }).collect();
+        let members = (1..=3).map(|id| DiskMember { id: NodeId(id), role: MemberKind::Voter }).collect();
         let disk = DiskView {
             cluster: "demo".to_owned(),
             cluster_id: "abc".to_owned(),
@@ -890,16 +850,16 @@ mod tests {
             members,
         };
         let local = BTreeMap::from([(NodeId(1), LocalProcess { disk: Some(disk), ..LocalProcess::default() })]);
-        let view = ClusterView::of(&answers(&[]), &local, jiff::Timestamp::UNIX_EPOCH);
+        let view = view_at(&answers(&[]), &local, jiff::Timestamp::UNIX_EPOCH);
         assert_eq!(
             (view.cluster.as_deref(), view.term, view.voters, view.quorum),
             (Some("demo"), Some(4), Some(3), Some(2))
         );
-        assert_eq!((view.members[0].role.as_deref(), view.members[0].durable), (Some("voter"), Some(17)));
+        assert_eq!((view.members[0].role, view.members[0].durable), (Some(MemberKind::Voter), Some(17)));
         let (snapshot, written) = (view.members[0].snapshot, view.members[0].snapshot_time.as_deref());
         assert_eq!((snapshot, written), (Some(12), Some("2026-11-24T22:52:55Z")));
         assert!(!view.writable && view.leader.is_none() && view.members[1].durable.is_none());
-        let alive = ClusterView::of(&answers(&[1, 2]), &local, jiff::Timestamp::UNIX_EPOCH);
+        let alive = view_at(&answers(&[1, 2]), &local, jiff::Timestamp::UNIX_EPOCH);
         assert_eq!(alive.term, Some(2), "answers of nodes count more than files on a disk");
     }
 
@@ -909,8 +869,9 @@ mod tests {
             let mut answers = answers(&[1, 2, 3]);
             answers[1].1.as_mut().unwrap().cert_expires = Some(node.to_owned());
             answers[2].1.as_mut().unwrap().authority_expires = Some(authority.to_owned());
-            let view = ClusterView::of(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
-            let found = view.problems.iter().filter(|one| one.code == "E0707").map(|one| one.node.clone()).collect();
+            let view = view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
+            let found =
+                view.problems.iter().filter(|one| one.code.as_str() == "E0707").map(|one| one.node.clone()).collect();
             (found, view.next_stop.expect("there is an end").what)
         };
         let n2 = "certificate of n2 expires".to_owned();
@@ -927,8 +888,8 @@ mod tests {
         let cause = Cause::Unreachable { node: "n1".to_owned(), source };
         let answers: Vec<_> =
             answers(&[]).into_iter().map(|(node, _)| (node, Err(ClientError::Denied(cause.clone())))).collect();
-        let problems = ClusterView::of(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH).problems;
-        assert_eq!(problems.iter().map(|one| one.code).collect::<Vec<_>>(), ["E0701", "E0613"]);
+        let problems = view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH).problems;
+        assert_eq!(problems.iter().map(|one| one.code.as_str()).collect::<Vec<_>>(), ["E0701", "E0613"]);
         assert!(problems.iter().all(|one| one.fix.starts_with("correct the clock")));
     }
 
@@ -938,7 +899,10 @@ mod tests {
         let source = DialError::Untrusted { address: "127.0.0.1:7103".parse().unwrap(), because }.into();
         let refused = ClientError::Denied(Cause::Unreachable { node: "n3".to_owned(), source });
         let codes = |view: &ClusterView| {
-            view.problems.iter().map(|one| (one.code, one.node.clone().unwrap_or_default())).collect::<Vec<_>>()
+            view.problems
+                .iter()
+                .map(|one| (one.code.as_str(), one.node.clone().unwrap_or_default()))
+                .collect::<Vec<_>>()
         };
         let problem = |code, node: &str| (code, node.to_owned());
 
@@ -946,22 +910,24 @@ mod tests {
         without_it[2].1 = Err(refused.clone());
         assert_eq!(codes(&view_of(&without_it)), [problem("E0303", "n3")], "this client refuses it");
         let local = BTreeMap::from([(NodeId(3), LocalProcess::default())]);
-        let down = ClusterView::of(&without_it, &local, jiff::Timestamp::UNIX_EPOCH);
+        let down = view_at(&without_it, &local, jiff::Timestamp::UNIX_EPOCH);
         assert_eq!(codes(&down), [problem("E0702", "n3")], "another node has its port");
 
         let mut with_it = answers(&[1, 2, 3]);
         with_it[0].1.as_mut().unwrap().members[2].last_contact_ms = Some(9_000);
-        let reported = Problem::new("E0303", Severity::Error, Some("n3"), "n1 cannot connect to n3", "explain");
-        let mut facts = NodeFacts::default();
-        facts.problems.push(reported);
-        let evidence = Evidence { facts: BTreeMap::from([(NodeId(1), facts)]), ..Evidence::default() };
-        let view = ClusterReport::of(&with_it, &evidence, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
+        let reported =
+            Problem::new(Code::CertificateRefused, Severity::Error, Some("n3"), "n1 cannot connect to n3", "explain");
+        with_it[0].1.as_mut().unwrap().problems.push(reported);
+        let view = view_at(&with_it, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
         assert_eq!(codes(&view), [problem("E0303", "n3")], "only the leader refuses it");
 
         let mut silent = answers(&[]);
         silent[2].1 = Err(refused);
         let why_no_writes = view_of(&silent).problems.swap_remove(0);
-        assert!(why_no_writes.code == "E0701" && why_no_writes.fix.starts_with("start the nodes"), "{why_no_writes:?}");
+        assert!(
+            why_no_writes.code == Code::NotWritable && why_no_writes.fix.starts_with("start the nodes"),
+            "{why_no_writes:?}"
+        );
     }
 
     #[test]
@@ -970,12 +936,12 @@ mod tests {
             let nodes = |ids: &[u64]| ids.iter().copied().map(NodeId).collect();
             let mut answers = answers(&[1, 2, 3]);
             answers[2].1.as_mut().unwrap().cut = CutLinks { from: nodes(from), to: nodes(to) };
-            let view = ClusterView::of(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
-            let problem = view.problems.iter().find(|one| one.code == "E0712").map(|one| one.message.clone());
+            let view = view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
+            let problem = view.problems.iter().find(|one| one.code.as_str() == "E0712").map(|one| one.message.clone());
             (view.members[2].fault, problem)
         };
         assert_eq!(shown(&[], &[]), (None, None));
-        let isolated = |message: &str| (Some("isolated"), Some(message.to_owned()));
+        let isolated = |message: &str| (Some(MemberFault::Isolated), Some(message.to_owned()));
         assert_eq!(shown(&[1, 2], &[1, 2]), isolated("n3 is cut off from n1 n2"));
         assert_eq!(shown(&[], &[1]), isolated("n3 cannot send messages to n1"));
         assert_eq!(shown(&[2], &[]), isolated("n3 does not receive messages from n2"));
@@ -990,17 +956,17 @@ mod tests {
                 (status.applied, status.election_timeout_ms) = (Index(9), 500);
                 change(status);
             }
-            let view = ClusterView::of(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
+            let view = view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
             (view.is_healthy(), view.unfinished())
         };
         assert_eq!(healthy(|_| {}), (true, None));
         let learns = "n3 is a learner, and becomes a voter once it has caught up".to_owned();
         let rises: fn(&mut NodeStatus) = |status| {
-            (status.members[2].role, status.members[2].rising) = ("learner".to_owned(), true);
+            (status.members[2].role, status.members[2].rising) = (MemberKind::Learner, true);
         };
         assert_eq!(healthy(rises), (false, Some(learns)));
         assert!(
-            healthy(|status| status.members[2].role = "learner".to_owned()).0,
+            healthy(|status| status.members[2].role = MemberKind::Learner).0,
             "a learner that is to stay one is healthy"
         );
         assert!(
@@ -1015,15 +981,15 @@ mod tests {
     fn a_voter_that_the_leader_cannot_reach_is_reported_although_it_answers_here() {
         let mut answers = answers(&[1, 2, 3]);
         answers[0].1.as_mut().unwrap().members[2].last_contact_ms = Some(9_000);
-        let view = ClusterView::of(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
+        let view = view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
         assert_eq!((view.voters, view.voters_reachable, view.tolerates_failures), (Some(3), 2, 0));
-        let problems: Vec<_> = view.problems.iter().map(|one| (one.code, one.node.as_deref())).collect();
+        let problems: Vec<_> = view.problems.iter().map(|one| (one.code.as_str(), one.node.as_deref())).collect();
         assert_eq!(problems, [("E0718", Some("n3"))]);
 
         let problems_when_started = |started: &str| {
             let mut answers = answers.clone();
             answers[2].1.as_mut().unwrap().started = started.to_owned();
-            ClusterView::of(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH).problems.len()
+            view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH).problems.len()
         };
         assert_eq!(problems_when_started("1969-12-31T23:59:58Z"), 0, "it will be heard in a moment");
         assert_eq!(problems_when_started("1969-12-31T23:59:00Z"), 1);
@@ -1034,11 +1000,15 @@ mod tests {
         let codes = |severity| {
             let mut answers = answers(&[1, 2, 3]);
             answers[0].1.as_mut().unwrap().members[2].last_contact_ms = Some(9_000);
-            let mut facts = NodeFacts::default();
-            facts.problems.push(Problem::new("E0624", severity, Some("n3"), "n3 lacks memory", "give it more"));
-            let evidence = Evidence { facts: BTreeMap::from([(NodeId(3), facts)]), ..Evidence::default() };
-            let report = ClusterReport::of(&answers, &evidence, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
-            report.problems.iter().map(|one| one.code).collect::<Vec<_>>()
+            answers[2].1.as_mut().unwrap().problems.push(Problem::new(
+                Code::MemoryShort,
+                severity,
+                Some("n3"),
+                "n3 lacks memory",
+                "give it more",
+            ));
+            let report = view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
+            report.problems.iter().map(|one| one.code.as_str()).collect::<Vec<_>>()
         };
         assert_eq!(codes(Severity::Error), ["E0624"]);
         assert!(codes(Severity::Warning).contains(&"E0718"));
@@ -1048,30 +1018,21 @@ mod tests {
     fn a_voter_that_only_the_leader_can_reach_counts_as_running() {
         let mut answers = answers(&[1, 2, 3]);
         answers[2].1 = Err(ClientError::Unavailable(Cause::NoLeader));
-        let view = ClusterView::of(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
+        let view = view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
         assert_eq!((view.voters_reachable, view.tolerates_failures), (3, 1));
-        let problems: Vec<_> = view.problems.iter().map(|one| (one.code, one.message.as_str())).collect();
+        let problems: Vec<_> = view.problems.iter().map(|one| (one.code.as_str(), one.message.as_str())).collect();
         assert_eq!(problems, [("E0702", "n3 does not answer here, but n1, the leader, can reach it")]);
     }
 
     #[test]
     fn a_problem_that_several_nodes_report_is_shown_once_as_the_leader_reports_it() {
-        let facts = |problems: &[(&'static str, &str, &str)]| {
-            let problem = |(code, node, message): &(&'static str, &str, &str)| {
-                Problem::new(code, Severity::Error, Some(node), *message, "do something")
-            };
-            let mut facts = NodeFacts::default();
-            facts.problems = problems.iter().map(problem).collect();
-            facts
-        };
-        let facts = BTreeMap::from([
-            (NodeId(1), facts(&[("E0716", "n3", "by the leader")])),
-            (NodeId(2), facts(&[("E0716", "n3", "by n2"), ("E0720", "n3", "by n2")])),
-            (NodeId(3), facts(&[("E0716", "n1", "by one that does not answer any more")])),
-        ]);
-        let evidence = Evidence { facts, ..Evidence::default() };
-        let view = ClusterReport::of(&answers(&[1, 2]), &evidence, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
-        let problems: Vec<_> = view.problems.iter().map(|one| (one.code, one.message.as_str())).collect();
+        let problem = |code, message| Problem::new(code, Severity::Error, Some("n3"), message, "do something");
+        let mut answers = answers(&[1, 2]);
+        answers[0].1.as_mut().unwrap().problems = vec![problem(Code::CopiedDirectory, "by the leader")];
+        answers[1].1.as_mut().unwrap().problems =
+            vec![problem(Code::CopiedDirectory, "by n2"), problem(Code::EntriesLost, "by n2")];
+        let view = view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
+        let problems: Vec<_> = view.problems.iter().map(|one| (one.code.as_str(), one.message.as_str())).collect();
         assert_eq!(problems, [("E0702", "n3 does not answer"), ("E0716", "by the leader"), ("E0720", "by n2")]);
     }
 
@@ -1079,8 +1040,8 @@ mod tests {
     #[test]
     fn the_advice_depends_on_the_state_of_the_other_nodes() {
         let fix = |local: &BTreeMap<NodeId, LocalProcess>| {
-            let view = ClusterView::of(&answers(&[1]), local, jiff::Timestamp::UNIX_EPOCH);
-            view.problems.iter().find(|one| one.code == "E0701").map(|one| one.fix.clone()).unwrap()
+            let view = view_at(&answers(&[1]), local, jiff::Timestamp::UNIX_EPOCH);
+            view.problems.iter().find(|one| one.code.as_str() == "E0701").map(|one| one.fix.clone()).unwrap()
         };
         let process = |running, paused| LocalProcess { running, paused, ..LocalProcess::default() };
         assert!(fix(&BTreeMap::from([(NodeId(2), process(false, false))])).contains("cluster start"));
@@ -1119,10 +1080,11 @@ mod tests {
             for ((_, status), hash) in answers.iter_mut().zip(hashes) {
                 status.as_mut().unwrap().digest = Some((Index(1_000), hash.to_owned()));
             }
-            let mut facts = NodeFacts::default();
-            facts.problems.extend(reported.map(|(code, node)| Problem::new(code, Severity::Error, node, "by n2", "")));
-            let evidence = Evidence { facts: BTreeMap::from([(NodeId(2), facts)]), ..Evidence::default() };
-            ClusterReport::of(&answers, &evidence, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH).view.problems
+            answers[1].1.as_mut().unwrap().problems.extend(
+                reported
+                    .map(|(code, node)| Problem::new(Code::parse(code).unwrap(), Severity::Error, node, "by n2", "")),
+            );
+            view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH).problems
         };
         assert_eq!(problems(["a", "a", "a"], None), []);
         let [outvoted] = &problems(["a", "b", "a"], None)[..] else { panic!("one member differs") };

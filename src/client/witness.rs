@@ -4,7 +4,6 @@
 use std::time::{Duration, Instant};
 
 use raftctl_kv::api::{AdministrationAnswer, Answer, NodeStatus, RequestBody, WitnessFacts};
-use raftctl_kv::codec::client::WireAsk;
 use raftctl_raft::{ENTRY_VERSION_OF_WITNESS, LogId, NodeId};
 
 use crate::calls::unexpected_response;
@@ -19,7 +18,7 @@ const STATUS_TIME_MAX: Duration = Duration::from_secs(1);
 impl Client {
     /// Lets the voters among `answers`, the result of `status_of_all`, check the witness, if their last check is at
     /// least `age_max` old. Waits at most `wait` for the results, and no longer than until they are overdue. Updates
-    /// `answers` and `facts`.
+    /// `answers`.
     pub async fn check_witness(
         &mut self,
         answers: &mut [(Endpoint, Result<NodeStatus, ClientError>)],
@@ -31,17 +30,16 @@ impl Client {
             witness.checks_on_request() && witness.age_ms.is_none_or(|age_ms| Duration::from_millis(age_ms) >= age_max)
         };
         let is_open = |witness: &WitnessFacts| witness.open_ms.is_some() && !witness.is_overdue();
-        let reports = |client: &Client, endpoint: &Endpoint, is_so: &dyn Fn(&WitnessFacts) -> bool| {
-            client.router.facts().get(&endpoint.id).and_then(|facts| facts.witness.as_ref()).is_some_and(is_so)
+        let reports = |status: &Result<NodeStatus, ClientError>, is_so: &dyn Fn(&WitnessFacts) -> bool| {
+            status.as_ref().is_ok_and(|status| status.witness.as_ref().is_some_and(is_so))
         };
-        let mut asked: Vec<_> =
-            answers.iter_mut().filter(|(node, status)| status.is_ok() && reports(self, node, &is_old)).collect();
+        let mut asked: Vec<_> = answers.iter_mut().filter(|(_, status)| reports(status, &is_old)).collect();
         while !asked.is_empty() {
             for (node, status) in &mut asked {
-                let reply = self.call_wire(WireAsk::CheckWitness, Aim::Node(node.id), STATUS_TIME_MAX).await;
+                let reply = self.call(RequestBody::CheckWitness, Aim::Node(node.id), STATUS_TIME_MAX).await;
                 *status = reply.and_then(status_in);
             }
-            asked.retain(|(node, status)| status.is_ok() && reports(self, node, &is_open) && Instant::now() < deadline);
+            asked.retain(|(_, status)| reports(status, &is_open) && Instant::now() < deadline);
             if !asked.is_empty() {
                 tokio::time::sleep(CHECK_POLL_INTERVAL).await;
             }
@@ -58,10 +56,9 @@ impl Client {
         marker: u32,
         timeout: Duration,
     ) -> Result<bool, ClientError> {
-        self.call_wire(WireAsk::ProbeWitness { address, marker }, Aim::Node(voter), timeout).await?;
-        self.call(RequestBody::Status, Aim::Node(voter), timeout).await?;
-        let witness = self.router.facts().get(&voter).and_then(|facts| facts.witness.as_ref());
-        Ok(witness.is_some_and(|witness| witness.problem.is_some()))
+        self.call(RequestBody::ProbeWitness { address, marker }, Aim::Node(voter), timeout).await?;
+        let status = status_in(self.call(RequestBody::Status, Aim::Node(voter), timeout).await?)?;
+        Ok(status.witness.is_some_and(|witness| witness.problem.is_some()))
     }
 
     /// Lets the leader test the witness at `address`, and then waits until the cluster uses it. An empty address removes
@@ -77,7 +74,7 @@ impl Client {
                 format!("{node}, the leader, runs an older version that does not support a witness; upgrade it first");
             return Err(ClientError::Invalid { because });
         }
-        match self.call_wire(WireAsk::SetWitness(address.to_owned()), Aim::Leader, timeout).await? {
+        match self.call(RequestBody::SetWitness(address.to_owned()), Aim::Leader, timeout).await? {
             Reply { answer: Answer::Administered(AdministrationAnswer::Changed { at }), .. } => Ok(at),
             _ => Err(unexpected_response("a change of the witness")),
         }

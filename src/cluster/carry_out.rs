@@ -5,7 +5,7 @@ use std::error::Error;
 use std::net::UdpSocket;
 use std::time::Duration;
 
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_diagnostic::{Exit, Failure};
 use raftctl_kv::api::MemberChange;
 use raftctl_raft::{Config, Member};
@@ -75,7 +75,7 @@ pub(crate) fn hand_over_leadership(
         return Ok(());
     }
     let stays = |member: &&Member| config.is_voter(member.id) && member.name != name && !leaving.contains(&member.name);
-    let successor = |report: &ClusterReport| {
+    let successor = |report: &ClusterView| {
         let answers = |name: &str| report.members.iter().any(|member| member.name == name && member.reachable);
         config.members.iter().filter(stays).find(|member| answers(&member.name)).map(|member| member.name.clone())
     };

@@ -248,7 +248,7 @@ pub fn is_majority(config: &Config, is_counted: impl Fn(&str) -> bool) -> bool {
 
 /// Whether the members without the lost ones are enough to elect a leader.
 pub fn others_have_quorum(view: &ClusterView, lost: &[LostNode]) -> bool {
-    let votes = |member: &&MemberView| member.kind() != Some(MemberKind::Learner);
+    let votes = |member: &&MemberView| member.role != Some(MemberKind::Learner);
     let voters = view.members.iter().filter(votes).count();
     let is_lost = |member: &&MemberView| lost.iter().any(|node| node.name == member.name);
     let left = voters - view.members.iter().filter(votes).filter(is_lost).count();

@@ -5,10 +5,10 @@ use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
 
-use raftctl_client::view::ClusterReport;
-use raftctl_diagnostic::Failure;
+use raftctl_client::view::ClusterView;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::problems::Problem;
-use raftctl_kv::api::{MemberChange, MemberKind, ProblemKind};
+use raftctl_kv::api::{MemberChange, MemberKind};
 use raftctl_raft::{Member, NodeId};
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::free_port;
@@ -80,14 +80,13 @@ fn wait_for_vote(
     replaces: Option<&str>,
     timeout: Duration,
 ) -> Result<(), WorkError> {
-    let votes = |view: &ClusterReport| {
+    let votes = |view: &ClusterView| {
         let own = view.members.iter().find(|member| member.name == node);
         let has_left = |old: &str| view.members.iter().all(|member| member.name != old);
-        own.is_some_and(|member| member.reachable && member.kind() == Some(MemberKind::Voter))
+        own.is_some_and(|member| member.reachable && member.role == Some(MemberKind::Voter))
             && replaces.is_none_or(has_left)
     };
-    let is_finished =
-        |view: &ClusterReport| operator.is_interrupted() || votes(view) || snapshot_problem(view).is_some();
+    let is_finished = |view: &ClusterView| operator.is_interrupted() || votes(view) || snapshot_problem(view).is_some();
     let report = operator.watch_newcomer(node, timeout, &is_finished)?;
     check_interrupt(operator)?;
     match votes(&report) {
@@ -97,8 +96,8 @@ fn wait_for_vote(
 }
 
 /// The problem of a leader that cannot write the snapshot that a new node needs.
-pub fn snapshot_problem(view: &ClusterReport) -> Option<&Problem> {
-    let is_it = |problem: &&Problem| problem.kind() == ProblemKind::SnapshotUnwritten && problem.node == view.leader;
+pub fn snapshot_problem(view: &ClusterView) -> Option<&Problem> {
+    let is_it = |problem: &&Problem| problem.code == Code::SnapshotUnwritten && problem.node == view.leader;
     view.problems.iter().find(is_it)
 }
 

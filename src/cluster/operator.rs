@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_diagnostic::Failure;
 use raftctl_kv::api::MemberChange;
 use raftctl_raft::{Config, Index};
@@ -61,15 +61,15 @@ pub trait Operator: Membership {
     ///
     /// # Errors
     /// No request can be sent.
-    fn watch(&self, timeout: Duration, done: &dyn Fn(&ClusterReport) -> bool) -> Result<ClusterReport, Failure>;
+    fn watch(&self, timeout: Duration, done: &dyn Fn(&ClusterView) -> bool) -> Result<ClusterView, Failure>;
 
     /// `watch` while a new node catches up. That may take long, so the caller may show that it is still waiting.
     fn watch_newcomer(
         &self,
         _node: &str,
         timeout: Duration,
-        done: &dyn Fn(&ClusterReport) -> bool,
-    ) -> Result<ClusterReport, Failure> {
+        done: &dyn Fn(&ClusterView) -> bool,
+    ) -> Result<ClusterView, Failure> {
         self.watch(timeout, done)
     }
 

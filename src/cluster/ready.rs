@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use raftctl_client::view::{ClusterReport, ClusterView};
-use raftctl_diagnostic::Failure;
-use raftctl_kv::api::ProblemKind;
+use raftctl_client::view::ClusterView;
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::problems::Problem;
 
 use super::local::{self, LocalNode, Unreadable};
@@ -36,7 +35,7 @@ pub enum NotReady {
     TimedOut {
         nodes: Vec<LocalNode>,
         ended: Option<LocalNode>,
-        report: Box<ClusterReport>,
+        report: Box<ClusterView>,
     },
 }
 
@@ -45,9 +44,9 @@ pub enum NotReady {
 ///
 /// # Errors
 /// The cluster did not become ready in time, or cannot become ready.
-pub fn wait(operator: &dyn Operator, without: &[String]) -> Result<ClusterReport, NotReady> {
+pub fn wait(operator: &dyn Operator, without: &[String]) -> Result<ClusterView, NotReady> {
     let cluster = operator.cluster();
-    let is_in_touch = |view: &ClusterReport| {
+    let is_in_touch = |view: &ClusterView| {
         view.writable
             && view.members.iter().all(|one| one.reachable || without.contains(&one.name))
             && !settle::may_crash_again(view)
@@ -55,7 +54,7 @@ pub fn wait(operator: &dyn Operator, without: &[String]) -> Result<ClusterReport
     let (nodes, _) = lost::separate(cluster, local::nodes(cluster).map_err(NotReady::Unreadable)?);
     let needed = || nodes.iter().filter(|node| !without.contains(&node.name));
     let ended = || needed().find(|node| settle::has_ended(&cluster.directory, node));
-    let is_finished = |view: &ClusterReport| {
+    let is_finished = |view: &ClusterView| {
         is_in_touch(view)
             || operator.is_interrupted()
             || ended().is_some()
@@ -80,17 +79,14 @@ pub fn wait(operator: &dyn Operator, without: &[String]) -> Result<ClusterReport
 /// The reason for which the cluster cannot become ready, if there is one. Lost nodes are reported once all other nodes
 /// have answered.
 fn obstacle(operator: &dyn Operator, view: &ClusterView, without: &[String]) -> Option<NotReady> {
-    let full = view
-        .problems
-        .iter()
-        .find(|one| one.kind() == ProblemKind::DiskFull && one.node == view.leader && !view.writable);
+    let full = view.problems.iter().find(|one| one.code == Code::DiskFull && one.node == view.leader && !view.writable);
     if let Some(problem) = full {
         return Some(NotReady::DiskFull(problem.clone()));
     }
     if let Some(problem) = safety::replacement(view) {
         return Some(NotReady::ServesNoKeys(problem.clone()));
     }
-    let behind = || view.problems.iter().filter(|one| one.kind() == ProblemKind::BehindArchive);
+    let behind = || view.problems.iter().filter(|one| one.code == Code::BehindArchive);
     if let Some(problem) = behind().next().filter(|_| behind().count() == view.members.len()) {
         return Some(NotReady::ServesNoKeys(problem.clone()));
     }

@@ -8,7 +8,7 @@
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_raft::Index;
 
 use super::lock::lock_restarts;
@@ -47,7 +47,7 @@ pub fn restart(operator: &dyn Operator, nodes: Vec<String>, options: &RestartOpt
     let mut timeout = QUORUM_TIMEOUT;
     let mut has_restarted = false;
     while !remaining.is_empty() {
-        let may_begin = |report: &ClusterReport| {
+        let may_begin = |report: &ClusterView| {
             operator.is_interrupted()
                 || may_stop(report, &remaining[next_position(report, &remaining)])
                 || options.may_block_writes && report.writable
@@ -110,7 +110,7 @@ pub fn check_interrupt(operator: &dyn Operator) -> Result<(), WorkError> {
 }
 
 /// A stop gives the user's program only seconds to save. Its next version would run the unsaved calls again.
-fn save_program(operator: &dyn Operator, report: &ClusterReport, node: &str) -> Result<(), WorkError> {
+fn save_program(operator: &dyn Operator, report: &ClusterView, node: &str) -> Result<(), WorkError> {
     let is_running = report.programs.get(node).is_some_and(|program| !program.is_starting && program.down.is_none());
     if let Some(applied) = member(report, node).and_then(|own| own.applied).filter(|_| is_running) {
         operator.save_program(node, Index(applied))?;
@@ -119,7 +119,7 @@ fn save_program(operator: &dyn Operator, report: &ClusterReport, node: &str) -> 
 }
 
 /// The position of the node to restart next.
-fn next_position(report: &ClusterReport, remaining: &[String]) -> usize {
+fn next_position(report: &ClusterView, remaining: &[String]) -> usize {
     (0..remaining.len()).min_by_key(|place| restart_order(report, &remaining[*place])).expect("there is a node left")
 }
 
@@ -130,7 +130,7 @@ fn next_position(report: &ClusterReport, remaining: &[String]) -> usize {
 /// The node has ended, or did not catch up in time.
 pub fn wait_caught_up(operator: &dyn Operator, node: &str, timeout: Duration) -> Result<(), WorkError> {
     let target = Cell::new(None);
-    let is_back = |view: &ClusterReport| {
+    let is_back = |view: &ClusterView| {
         let leading = view.members.iter().find(|member| Some(&member.name) == view.leader.as_ref());
         if target.get().is_none() {
             target.set(leading.and_then(|member| member.commit));
@@ -144,7 +144,7 @@ pub fn wait_caught_up(operator: &dyn Operator, node: &str, timeout: Duration) ->
     let cluster = operator.cluster();
     let local = cluster.node(node);
     let has_ended = || local.directory.is_dir() && settle::has_ended(&cluster.directory, &local);
-    let is_finished = |view: &ClusterReport| operator.is_interrupted() || is_back(view) || has_ended();
+    let is_finished = |view: &ClusterView| operator.is_interrupted() || is_back(view) || has_ended();
     let report = operator.watch(timeout, &is_finished)?;
     check_interrupt(operator)?;
     if is_back(&report) {
@@ -164,20 +164,20 @@ pub fn wait_caught_up(operator: &dyn Operator, node: &str, timeout: Duration) ->
 /// The program does not start, or does not answer in time.
 pub fn wait_for_program(operator: &dyn Operator, node: &str, timeout: Duration) -> Result<(), WorkError> {
     let (target, down_since) = (Cell::new(None), Cell::new(None));
-    let program = |report: &ClusterReport| report.programs.get(node).cloned();
-    let answers = |report: &ClusterReport| {
+    let program = |report: &ClusterView| report.programs.get(node).cloned();
+    let answers = |report: &ClusterView| {
         let Some(own) = member(report, node).filter(|own| own.reachable) else { return false };
         target.set(target.get().or(own.commit));
         let is_answered = |call: Index| Some(call.0) > target.get();
         program(report).is_none_or(|one| !one.is_starting && one.open_call.is_none_or(is_answered))
     };
     // A program that has just failed is started again at once, and may succeed then.
-    let is_down = |report: &ClusterReport| {
+    let is_down = |report: &ClusterView| {
         let is_down = program(report).is_some_and(|program| program.down.is_some());
         down_since.set(is_down.then(|| down_since.get().unwrap_or_else(Instant::now)));
         down_since.get().is_some_and(|since| since.elapsed() >= PROGRAM_DOWN_MAX)
     };
-    let is_finished = |report: &ClusterReport| operator.is_interrupted() || answers(report) || is_down(report);
+    let is_finished = |report: &ClusterView| operator.is_interrupted() || answers(report) || is_down(report);
     let report = operator.watch(timeout, &is_finished)?;
     check_interrupt(operator)?;
     if answers(&report) {
@@ -196,28 +196,31 @@ mod tests {
 
     use raftctl_client::view::Evidence;
     use raftctl_client::{Cause, ClientError, Endpoint};
-    use raftctl_kv::api::{MemberStatus, NodeStatus, ProgramFacts};
+    use raftctl_kv::api::{MemberHealth, MemberKind, MemberStatus, NodeState, NodeStatus, ProgramFacts};
     use raftctl_raft::NodeId;
 
     use super::*;
     use crate::testing::TestOperator;
 
     /// The report of a cluster with three members. n1 leads, and is in touch with some of those that answer.
-    fn report(reachable: &[u64], in_touch: &[u64]) -> ClusterReport {
+    fn report(reachable: &[u64], in_touch: &[u64]) -> ClusterView {
         let member = |id: u64| MemberStatus {
             id: NodeId(id),
             name: format!("n{id}"),
-            role: "voter".to_owned(),
+            role: MemberKind::Voter,
             matched: Some(Index(9)),
             last_contact_ms: in_touch.contains(&id).then_some(0),
             ..MemberStatus::default()
         };
+        let standing =
+            |id| if id == 1 || in_touch.contains(&id) { MemberHealth::KeepsUp } else { MemberHealth::Silent };
         let status = |id: u64| NodeStatus {
             id: NodeId(id),
             name: format!("n{id}"),
-            state: if id == 1 { "leader" } else { "follower" }.to_owned(),
+            state: if id == 1 { NodeState::Leader } else { NodeState::Follower },
             quorum_contact: in_touch.len() > 1,
             members: (1..=3).map(member).collect(),
+            standings: (1..=3).map(|id| (NodeId(id), standing(id))).collect(),
             ..NodeStatus::default()
         };
         let answers: Vec<_> = (1..=3)
@@ -227,7 +230,7 @@ mod tests {
                 (endpoint, if reachable.contains(&id) { Ok(status(id)) } else { Err(silent) })
             })
             .collect();
-        ClusterReport::of(&answers, &Evidence::default(), &Default::default(), jiff::Timestamp::UNIX_EPOCH)
+        ClusterView::of(&answers, &Evidence::default(), &Default::default(), jiff::Timestamp::UNIX_EPOCH)
     }
 
     #[test]
@@ -254,7 +257,7 @@ mod tests {
         let wait = |program: Option<ProgramFacts>, reachable: &[u64]| {
             let look = || {
                 let mut report = report(reachable, &[1, 2, 3]);
-                report.view.members.iter_mut().for_each(|member| member.commit = Some(7));
+                report.members.iter_mut().for_each(|member| member.commit = Some(7));
                 report.programs.extend(program.clone().map(|program| ("n2".to_owned(), program)));
                 report
             };

@@ -5,8 +5,8 @@ use std::cell::Cell;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use raftctl_client::view::{ClusterReport, MemberView};
-use raftctl_kv::api::ProblemKind;
+use raftctl_client::view::{ClusterView, MemberView};
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::{MemberKind, NodeState};
 use raftctl_storage::layout::{self, RunFile};
 
@@ -44,7 +44,7 @@ pub fn wait(operator: &dyn Operator, nodes: &[LocalNode]) -> Result<(), StartErr
     let run = |node: &LocalNode| Some((node.name.clone(), RunFile::read(&node.directory).ok()?));
     let runs: Vec<(String, RunFile)> = nodes.iter().filter_map(run).collect();
     let target = Cell::new(None);
-    let is_settled = |report: &ClusterReport| {
+    let is_settled = |report: &ClusterView| {
         let heard =
             |node: &LocalNode| report.members.iter().any(|one| one.name == node.name && is_heard(report, one, &target));
         ended().is_some() || !can_elect(report) || nodes.iter().all(heard) && !may_crash_again(report)
@@ -64,21 +64,21 @@ pub fn wait(operator: &dyn Operator, nodes: &[LocalNode]) -> Result<(), StartErr
 }
 
 /// Whether a node has yet to apply the entry that has crashed it before. It looks healthy until it gets there.
-pub(crate) fn may_crash_again(report: &ClusterReport) -> bool {
-    report.problems.iter().any(|problem| problem.kind() == ProblemKind::FatalEntry)
+pub(crate) fn may_crash_again(report: &ClusterView) -> bool {
+    report.problems.iter().any(|problem| problem.code == Code::FatalEntry)
 }
 
 /// Whether enough voters run to elect a leader.
-fn can_elect(report: &ClusterReport) -> bool {
+fn can_elect(report: &ClusterView) -> bool {
     let runs = |one: &&MemberView| {
-        one.node_state() != NodeState::Down && one.fault.is_none() && one.kind() != Some(MemberKind::Learner)
+        one.state != NodeState::Down && one.fault.is_none() && one.role != Some(MemberKind::Learner)
     };
     report.members.iter().filter(runs).count() >= report.quorum.unwrap_or(report.members.len() / 2 + 1)
 }
 
 /// Whether the leader has heard from the node since the node's start, and the node has applied the entries that were
 /// committed in the first report. `target` keeps the index of the last of them.
-fn is_heard(report: &ClusterReport, member: &MemberView, target: &Cell<Option<u64>>) -> bool {
+fn is_heard(report: &ClusterView, member: &MemberView, target: &Cell<Option<u64>>) -> bool {
     let Some(leader) = report.members.iter().find(|one| Some(&one.name) == report.leader.as_ref()) else {
         return false;
     };

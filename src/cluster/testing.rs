@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::MemberChange;
 use raftctl_raft::Config;
@@ -16,12 +16,12 @@ pub(crate) struct TestOperator<'a> {
     pub cluster: LocalCluster,
     pub config: Config,
     /// Returns the next status of the cluster.
-    pub report: &'a dyn Fn() -> ClusterReport,
+    pub report: &'a dyn Fn() -> ClusterView,
     pub on_progress: &'a dyn Fn(Progress<'_>),
 }
 
 impl<'a> TestOperator<'a> {
-    pub fn new(directory: &Path, report: &'a dyn Fn() -> ClusterReport) -> TestOperator<'a> {
+    pub fn new(directory: &Path, report: &'a dyn Fn() -> ClusterView) -> TestOperator<'a> {
         let cluster = LocalCluster { name: "demo".to_owned(), directory: directory.to_path_buf() };
         TestOperator { cluster, config: Config::default(), report, on_progress: &|_| {} }
     }
@@ -44,7 +44,7 @@ impl Operator for TestOperator<'_> {
         (self.on_progress)(progress);
     }
 
-    fn watch(&self, _: Duration, _: &dyn Fn(&ClusterReport) -> bool) -> Result<ClusterReport, Failure> {
+    fn watch(&self, _: Duration, _: &dyn Fn(&ClusterView) -> bool) -> Result<ClusterView, Failure> {
         Ok((self.report)())
     }
 

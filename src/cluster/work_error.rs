@@ -4,7 +4,7 @@ use std::error::Error;
 use std::io;
 use std::path::PathBuf;
 
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_diagnostic::Failure;
 
 use super::local::Unreadable;
@@ -24,17 +24,17 @@ pub enum WorkError {
     /// A node on a host did not start.
     NodeFailed(Failure),
     /// The cluster had no leader in time, or accepted no writes.
-    NotWritable(Box<ClusterReport>),
-    Unhealthy(Box<ClusterReport>),
+    NotWritable(Box<ClusterView>),
+    Unhealthy(Box<ClusterView>),
     /// The cluster would lose its quorum without this node, so the node was not restarted.
     NodeNeeded {
         node: String,
-        report: Box<ClusterReport>,
+        report: Box<ClusterView>,
     },
     /// The restarted node did not catch up in time.
     Behind {
         node: String,
-        report: Box<ClusterReport>,
+        report: Box<ClusterView>,
     },
     /// The user's program does not answer on the restarted node. `because`: why it does not start; none if it may still
     /// be starting.
@@ -45,7 +45,7 @@ pub enum WorkError {
     /// The new node has joined, but was not promoted to voter in time.
     NotPromoted {
         node: String,
-        report: Box<ClusterReport>,
+        report: Box<ClusterView>,
     },
     /// The new settings of a stopped node cannot be written.
     Settings {

@@ -183,6 +183,27 @@ pub struct Mention {
     pub is_last_resort: bool,
 }
 
+/// A command in advice, for scripts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct AdvisedCommand {
+    pub line: String,
+    pub kind: CommandKind,
+}
+
+/// What a script may do with a command. The first kind that applies counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CommandKind {
+    /// It changes nothing.
+    Reads,
+    /// It is right only under a condition that only the user can know.
+    LastResort,
+    /// The user must fill in a placeholder, add arguments, or run it on another machine.
+    Template,
+    /// It is a remedy that can be pasted as it is.
+    Changes,
+}
+
 impl Advice {
     /// Finds the commands in advice that a node has sent as text. A node does not know how its cluster is selected
     /// where the advice is read.

@@ -94,7 +94,7 @@ impl Access {
         let report: ReportRefusal = Arc::new(move |holder, because, expired: Option<Box<CertificateFacts>>| {
             let rules = Arc::clone(&present_rules.borrow());
             principals.note_expired(expired.as_deref(), &rules);
-            principals.refusals.note(Code::CertificateRefused.as_str(), &holder, None, &because);
+            principals.refusals.note(Code::CertificateRefused, &holder, None, &because);
         });
         let report = setup.is_encrypted.then_some(report);
         let mut identity = setup.identity.clone();
@@ -172,7 +172,7 @@ impl Access {
     }
 
     fn log_refusal(&self, who: &str, address: IpAddr, because: &str) {
-        self.principals.refusals.note(Code::CertificateRefused.as_str(), who, Some(address), because);
+        self.principals.refusals.note(Code::CertificateRefused, who, Some(address), because);
     }
 
     /// The TLS settings for new connections; none when they are not encrypted.

@@ -85,11 +85,7 @@ pub fn serve(setup: EtcdSetup) -> io::Result<()> {
     let log = Arc::clone(&setup.log);
     let serving = move || {
         if let Err(error) = runtime.block_on(run(setup)) {
-            log.problem(
-                Level::Error,
-                Code::EtcdUnavailable.as_str(),
-                &format!("the etcd API is not available: {error}"),
-            );
+            log.problem(Level::Error, Code::EtcdUnavailable, &format!("the etcd API is not available: {error}"));
         }
     };
     std::thread::Builder::new().name("etcd".to_owned()).spawn(serving).map(drop)

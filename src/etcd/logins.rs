@@ -183,7 +183,7 @@ impl Login {
             };
             let because = because.to_string();
             principal.load.count_refusal(Some(&because));
-            principals.refusals.note(Code::PermissionDenied.as_str(), &who, principal.address, &because);
+            principals.refusals.note(Code::PermissionDenied, &who, principal.address, &because);
         }
         failure
     }

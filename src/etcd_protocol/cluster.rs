@@ -33,7 +33,7 @@ pub fn status(node: &NodeStatus, data_bytes: u64, free_bytes: u64) -> StatusResp
         raft_applied_index: node.applied.0,
         errors: no_leader.into_iter().chain(full_disk).collect(),
         db_size_in_use: signed(data_bytes),
-        is_learner: node.members.iter().any(|member| member.id == node.id && member.kind() == MemberKind::Learner),
+        is_learner: node.members.iter().any(|member| member.id == node.id && member.role == MemberKind::Learner),
         storage_version: CLUSTER_VERSION.to_owned(),
         db_size_quota: signed(data_bytes.saturating_add(free_bytes)),
         downgrade_info: Some(DowngradeInfo::default()),
@@ -75,15 +75,18 @@ fn is_same_machine(one: &str, other: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use raftctl_kv::api::MemberStatus;
+    use raftctl_kv::api::{MemberKind, MemberStatus};
     use raftctl_raft::StorageId;
 
     use super::*;
 
     #[test]
     fn the_status_of_a_member_without_a_leader_or_with_a_full_disk_has_an_error() {
-        let member =
-            |id: u64, role: &str| MemberStatus { id: NodeId(id), role: role.to_owned(), ..MemberStatus::default() };
+        let member = |id: u64, role: &str| MemberStatus {
+            id: NodeId(id),
+            role: MemberKind::from_word(role).unwrap(),
+            ..MemberStatus::default()
+        };
         let members = vec![member(1, "voter"), member(2, "learner")];
         let node = NodeStatus { id: NodeId(2), members, ..NodeStatus::default() };
         let answer = status(&node, 7, 3);

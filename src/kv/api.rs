@@ -18,10 +18,10 @@ mod facts;
 mod faults;
 mod files;
 pub mod judgement;
-mod problem_kind;
 pub mod problems;
 mod reasons;
 mod states;
+mod status;
 mod story;
 mod write_order;
 
@@ -31,15 +31,13 @@ pub use administration::{
 };
 pub use codes::{DAMAGE_REASON, MEMORY_REASON, NO_PROGRAM, Unavailability, is_about_memory};
 pub use connections::{CertificateProblem, ConnectionLost, DialError};
-pub use facts::{ArchiveFacts, CheckFacts, NodeFacts, OldestState, ProgramFacts, WitnessFacts};
+pub use facts::{ArchiveFacts, CheckFacts, OldestState, ProgramFacts, WitnessFacts};
 pub use faults::{ClientNames, FAULT_DELAY_MAX, FAULT_TIME_MAX, FaultRequest, InjectedFaults};
 pub use files::FilePart;
 pub use judgement::{Judgement, MemberHealth};
-pub use problem_kind::ProblemKind;
-#[doc(inline)]
-pub use raftctl_diagnostic::advice;
 pub use reasons::Reason;
-pub use states::{MemberKind, NodeState};
+pub use states::{MemberFault, MemberKind, NodeState};
+pub use status::{MemberStatus, NodeStatus};
 pub use story::{StoryPlace, StoryRequest};
 pub use write_order::{AcceptedWrites, PREDECESSORS_MAX, WriteOrder};
 
@@ -106,8 +104,6 @@ pub enum RequestBody {
     /// A write that `codec::entry::encode_command` has encoded, and `codec::entry::append_session` has extended if it
     /// belongs to a session. The replica decodes the bytes once to check them, and copies them into the record. If a
     /// client sends a write without a session twice, the write may take effect twice (R106).
-    ///
-    /// `client::query_call` sends a query as this variant. A query writes nothing.
     Write(Bytes),
     /// As `Write`. The answer also says when the write reached each stage, unless the leader already traces too many
     /// writes.
@@ -157,6 +153,37 @@ pub enum RequestBody {
         peers: Vec<NodeId>,
     },
     Administer(Administration),
+    /// A `Question` about the store, as `codec::client::encode_query` has encoded it. Answered with `Answer::Found`.
+    Query(Bytes),
+    /// Answered like a change of members, with `AdministrationAnswer::Changed`.
+    ChangeSettings(Box<SettingsChange>),
+    /// The address of the witness for two voters, or nothing to remove it. The leader first tests whether the witness
+    /// can be trusted, which may take seconds. Answered like `ChangeSettings`.
+    SetWitness(String),
+    /// Lets the node begin a check of the witness, unless it has just made one. Answered at once, with its status.
+    CheckWitness,
+    /// From the leader to another voter: replace the marker that the leader has written at this address. Answered like
+    /// `SetWitness`, with the configuration in force.
+    ProbeWitness {
+        address: String,
+        marker: u32,
+    },
+    /// Answered with `Answer::Story`.
+    Story(StoryRequest),
+    /// Answered with the links that are cut, as `RequestBody::Cut` is.
+    InjectFaults(Box<FaultRequest>),
+    /// Lets the node read the faults of clients. Answered with `Answer::Found`, which has `ClientNames` as JSON.
+    ReadClientFaults,
+    /// Answered with `Answer::SnapshotPart`.
+    ReadFile(FilePart),
+    /// Answered with `Answer::Found`, which has a `ClientReport` as JSON.
+    ListClients,
+    /// From one member to another: its `KnownClients` as JSON. Answered with an empty `Answer::Found`.
+    ShareClients(Bytes),
+    /// A change of the declared clients, as JSON. Answered like `ChangeSettings`.
+    Declare(Bytes),
+    /// The marks and the revocations with which the cluster is kept, as JSON. Answered like `ChangeSettings`.
+    Keep(Bytes),
 }
 
 /// Links to other nodes that a user has cut on purpose. Clients still reach the node. Each list is sorted, without
@@ -229,7 +256,7 @@ pub enum Answer {
         revision: Index,
         term: Term,
         /// `codec::entry::pack_response` packs the response to a `StoreRequest` into an outcome. Replicas store that
-        /// outcome for repeated writes, and released programs read it here.
+        /// outcome for repeated writes.
         outcome: Outcome,
     },
     /// As `Written`, for a write that was traced.
@@ -267,6 +294,13 @@ pub enum Answer {
     Snapshot(SnapshotId),
     SnapshotPart(Bytes),
     Administered(AdministrationAnswer),
+    /// The result of a query, as `codec::client::encode_found` has encoded it. It takes all entries up to `at` into account.
+    Found {
+        result: Vec<u8>,
+        at: Index,
+    },
+    /// The events of a node as a text, which `story::Part` reads.
+    Story(String),
     Refused(Refused),
 }
 
@@ -375,86 +409,4 @@ pub struct Hint {
     pub id: NodeId,
     pub name: String,
     pub address: String,
-}
-
-/// What a node reports about itself, and as leader about its peers.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct NodeStatus {
-    pub cluster: String,
-    pub cluster_id: String,
-    pub name: String,
-    pub id: NodeId,
-    /// `leader follower pre-candidate candidate learner recovering`.
-    pub state: String,
-    pub term: Term,
-    pub leader: Option<NodeId>,
-    pub durable: Index,
-    pub commit: Index,
-    pub applied: Index,
-    pub first: Index,
-    pub last: Index,
-    /// Number of elections that this node has started since its process began.
-    pub elections: u64,
-    pub config_index: Index,
-    pub members: Vec<MemberStatus>,
-    /// As leader: whether a quorum answered within the last election timeout.
-    pub quorum_contact: bool,
-    pub pid: u32,
-    pub version: String,
-    /// RFC 3339, UTC.
-    pub started: String,
-    pub data_dir: String,
-    pub log_file: String,
-    pub sync_p99_ms: Option<f64>,
-    pub disk_free_bytes: Option<u64>,
-    /// RFC 3339, UTC.
-    pub cert_expires: Option<String>,
-    /// Digest of the state at the newest applied index that is a multiple of 1,000, by which tools compare replicas.
-    pub digest: Option<(Index, String)>,
-    /// Log time at this node. A client opens a new session with it (R107).
-    pub log_time_ms: u64,
-    pub election_timeout_ms: u64,
-    /// Whether the node runs with `storage.sync: none`, and so loses acknowledged writes when power fails.
-    pub unsafe_sync: bool,
-    /// Number of messages that the node has refused because the certificate was not that of their sender.
-    pub refused_messages: u64,
-    /// Links that a user has cut on purpose.
-    pub cut: CutLinks,
-    /// The last entry that the newest snapshot covers; zero without one.
-    pub snapshot: Index,
-    /// When this node wrote that snapshot. RFC 3339, UTC.
-    pub snapshot_time: Option<String>,
-    /// The disk has too little room for new entries.
-    pub disk_low: bool,
-    /// Longest time for which a leader answers reads without asking other nodes; none if lease reads are off.
-    pub lease_ms: Option<u64>,
-    /// `host:port` of health checks and metrics.
-    pub http: Option<String>,
-    /// The newest version of log entries that this node understands.
-    pub speaks: u16,
-    /// The newest version of log entries that may be in the log.
-    pub entry_version: u16,
-    pub joint: bool,
-    /// Expiry of the authority that signs certificates for the cluster now. RFC 3339, UTC.
-    pub authority_expires: Option<String>,
-    /// Serial number of this node's certificate, in the usual notation.
-    pub cert_serial: Option<String>,
-    /// The authority that has signed this node's certificate: the first bytes of the hash of its key, in hexadecimal.
-    pub cert_issuer: Option<String>,
-}
-
-/// A member as the answering node sees it.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct MemberStatus {
-    pub id: NodeId,
-    pub name: String,
-    pub address: String,
-    /// `voter` or `learner`.
-    pub role: String,
-    /// As leader: the last entry that is known to be durable at the member and equal to the leader's own.
-    pub matched: Option<Index>,
-    /// As leader: time since it last heard the member, in milliseconds.
-    pub last_contact_ms: Option<u64>,
-    /// A learner that becomes a voter once it has caught up.
-    pub rising: bool,
 }

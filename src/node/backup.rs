@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::ArchiveFacts;
-use raftctl_kv::api::problems::{BACKUP_DAMAGED, BACKUP_STALLED, BACKUP_UNDELETED, Problem, Severity};
+use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::{Level, Log};
 use raftctl_raft::{Config, Index};
 use raftctl_storage::Recovered;
@@ -70,7 +70,7 @@ impl ArchiverLink {
     pub(crate) async fn finish(mut self, state: FinalState, log: &Log) {
         let ended = async { while self.reports.changed().await.is_ok() {} };
         if self.stopped.try_send(state).is_ok() && tokio::time::timeout(FINISH_TIME_MAX, ended).await.is_err() {
-            log.problem(Level::Warn, BACKUP_STALLED, "the last upload has not finished in time");
+            log.problem(Level::Warn, Code::BackupStalled, "the last upload has not finished in time");
         }
     }
 }
@@ -169,7 +169,7 @@ impl ArchiverReport {
         config.trust.revoked.iter().find(|one| one.name == revocation_of_key(id))?;
         let message = format!("new writes are archived with the stolen backup key {id}, so the thief can read them");
         let fix = "begin a new archive with a new key, as docs/emergencies/stolen-machine.md shows";
-        Some(Problem::new(Code::StolenBackupKey.as_str(), Severity::Warning, None, message, fix))
+        Some(Problem::new(Code::StolenBackupKey, Severity::Warning, None, message, fix))
     }
 
     /// None is an error, because the cluster works and must remain changeable.
@@ -182,7 +182,13 @@ impl ArchiverReport {
             });
         let stalled = self.error.clone().or(late).or(unseen).map(|(cause, fix)| {
             let place = node.map_or_else(String::new, |node| format!(" on {node}"));
-            Problem::new(BACKUP_STALLED, Severity::Warning, node, format!("the backup is stalled{place}: {cause}"), fix)
+            Problem::new(
+                Code::BackupStalled,
+                Severity::Warning,
+                node,
+                format!("the backup is stalled{place}: {cause}"),
+                fix,
+            )
         });
         let damaged = self.damage.as_ref().map(|cause| {
             let step = if self.is_damage_of_node {
@@ -194,11 +200,17 @@ impl ArchiverReport {
                 "{step}; the backup continues from a new snapshot, and this warning ends with the first verification \
                  after `backup.verify_every`"
             );
-            Problem::new(BACKUP_DAMAGED, Severity::Warning, node, format!("the archive is damaged: {cause}"), fix)
+            Problem::new(Code::BackupDamaged, Severity::Warning, node, format!("the archive is damaged: {cause}"), fix)
         });
         let undeleted = self.undeleted.as_ref().map(|cause| {
             let fix = "allow deletions, unless the store forbids them on purpose";
-            Problem::new(BACKUP_UNDELETED, Severity::Info, node, format!("the archive keeps growing: {cause}"), fix)
+            Problem::new(
+                Code::BackupUndeleted,
+                Severity::Info,
+                node,
+                format!("the archive keeps growing: {cause}"),
+                fix,
+            )
         });
         [stalled, damaged, undeleted, self.rivalry.clone()].into_iter().flatten()
     }
@@ -218,7 +230,7 @@ mod tests {
             assert_eq!(facts.address, "/store");
             assert_eq!(facts.until_ms.is_some(), is_known);
             assert_eq!(gauges(Some(&facts)).len(), 1 + usize::from(is_known));
-            assert_eq!(report.problems(None).any(|problem| problem.code == BACKUP_STALLED), !is_known);
+            assert_eq!(report.problems(None).any(|problem| problem.code == Code::BackupStalled), !is_known);
         }
     }
 }

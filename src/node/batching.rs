@@ -8,7 +8,7 @@ use core::time::Duration;
 use std::collections::BTreeSet;
 
 use raftctl_kv::api::{ClientId, RequestBody};
-use raftctl_kv::codec::client::{WireAsk, command_bytes};
+use raftctl_kv::codec::client::command_bytes;
 use raftctl_raft::Time;
 use raftctl_transport::TransportEvent;
 
@@ -103,7 +103,7 @@ impl Batching {
 /// None if the event has anything but writes.
 fn written_bytes(event: &TransportEvent) -> Option<usize> {
     let TransportEvent::ClientRequests { requests, .. } = event else { return None };
-    let are_writes = requests.iter().all(|request| matches!(request.ask, WireAsk::Plain(RequestBody::Write(_))));
+    let are_writes = requests.iter().all(|request| matches!(request.ask, RequestBody::Write(_)));
     are_writes.then(|| requests.iter().map(|request| command_bytes(request).max(1)).sum())
 }
 

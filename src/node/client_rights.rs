@@ -49,7 +49,7 @@ impl EventLoop {
         }
         self.membership.set_client_rules(Arc::clone(&rules));
         if let Err(error) = self.transport.set_client_rules(rules) {
-            self.log.problem(Level::Error, Code::NodeIdentity.as_str(), &format!("cannot use `client_ca`: {error}"));
+            self.log.problem(Level::Error, Code::NodeIdentity, &format!("cannot use `client_ca`: {error}"));
         }
         for client in self.membership.access.clients() {
             let address = self.native_clients.principal(client).and_then(|principal| principal.address);
@@ -74,7 +74,7 @@ impl EventLoop {
                 Some(principal)
             }
             Err(refusal) => {
-                let code = Code::CertificateRefused.as_str();
+                let code = Code::CertificateRefused;
                 principals.refusals.note(code, &certificate.holder_text(), address, &refusal.to_string());
                 self.membership.access.remove_client(client);
                 None
@@ -86,7 +86,7 @@ impl EventLoop {
     pub(crate) fn log_denial(&self, client: ClientId, because: &str) {
         if let Some(principal) = self.native_clients.principal(client) {
             let who = format!("a request of {}", principal.name);
-            self.services.principals.refusals.note(Code::PermissionDenied.as_str(), &who, principal.address, because);
+            self.services.principals.refusals.note(Code::PermissionDenied, &who, principal.address, because);
         }
     }
 

@@ -46,7 +46,7 @@ pub fn add_peer_addresses(
                 let what = format!(
                     "node.yaml has an address for {name}, but no member has that name; the members are {members}"
                 );
-                log.problem(Level::Warn, Code::InvalidSettings.as_str(), &what);
+                log.problem(Level::Warn, Code::InvalidSettings, &what);
             }
         }
     }
@@ -88,8 +88,8 @@ impl EventLoop {
         let problem = |(peer, (distrust, because)): (&NodeId, &(Distrust, String))| {
             let name = core.config().member(*peer)?.name.as_str();
             let code = match distrust {
-                Distrust::Time => Code::ClockSkew.as_str(),
-                Distrust::Authority => Code::CertificateRefused.as_str(),
+                Distrust::Time => Code::ClockSkew,
+                Distrust::Authority => Code::CertificateRefused,
             };
             let message = format!("{own} cannot connect to {name}: {because}");
             Some(Problem::new(code, Severity::Error, Some(name), message, format!("raftctl explain {code}")))
@@ -107,7 +107,7 @@ impl EventLoop {
             let message =
                 format!("{name} knows that {own}, the leader, was removed, so {own} has an old copy of its data");
             let fix = format!("stop writing, and keep the data of {name}, which is newer: raftctl explain E0708");
-            Problem::new(Code::ReplicasDiffer.as_str(), Severity::Error, Some(name), message, fix)
+            Problem::new(Code::ReplicasDiffer, Severity::Error, Some(name), message, fix)
         };
         members.map(|member| problem(&member.name)).collect()
     }

@@ -99,7 +99,7 @@ impl EventLoop {
             let why = if is_outdated { "it is out of date, and is stopping" } else { "another copy is running" };
             let name = self.name_of(peer);
             let line = format!("rejected a copy of {name}'s data directory, at {address}: {why}");
-            self.log.problem(Level::Warn, Code::CopiedDirectory.as_str(), &line);
+            self.log.problem(Level::Warn, Code::CopiedDirectory, &line);
         }
     }
 
@@ -114,7 +114,7 @@ impl EventLoop {
             let next = "stop the process that uses the copy, and move its directory aside";
             self.log.problem(
                 Level::Error,
-                Code::OtherCopyRuns.as_str(),
+                Code::OtherCopyRuns,
                 &format!("another copy of this data directory is running: {next}; {line}"),
             );
         }
@@ -141,7 +141,7 @@ impl EventLoop {
                      explains what to do",
                 ),
             };
-            Some(Problem::new(Code::CopiedDirectory.as_str(), Severity::Error, Some(name), message, fix))
+            Some(Problem::new(Code::CopiedDirectory, Severity::Error, Some(name), message, fix))
         };
         refused.filter_map(problem).collect()
     }

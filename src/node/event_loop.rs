@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::{Answer, ClientId, Refused, Request, RequestBody, Response};
-use raftctl_kv::codec::client::{WireAnswer, WireResponse, command_bytes};
+use raftctl_kv::codec::client::command_bytes;
 use raftctl_kv::codec::peer::PeerMessage;
 use raftctl_observe::{Level, Log, describe, severity};
 use raftctl_raft::{Event, Fault, Message, NodeId, Time};
@@ -515,7 +515,7 @@ impl EventLoop {
 
     fn report_unreachable(&mut self, peer: NodeId, because: String) {
         let name = self.name_of(peer);
-        self.log.problem(Level::Warn, Code::MemberSilent.as_str(), &format!("cannot reach peer {name}: {because}"));
+        self.log.problem(Level::Warn, Code::MemberSilent, &format!("cannot reach peer {name}: {because}"));
         self.note_here(NodeEvent::PeerLost { peer: name, because });
         self.update_client_list();
     }
@@ -528,13 +528,13 @@ impl EventLoop {
             // A removed node may try to connect until it has heard of its removal.
             self.log.line(Level::Info, &what);
         } else {
-            self.log.problem(Level::Warn, Code::MessagesRejected.as_str(), &what);
+            self.log.problem(Level::Warn, Code::MessagesRejected, &what);
         }
     }
 
     fn log_refused_client(&self, who: &str, address: Option<SocketAddr>, because: &str) {
         let address = address.map(|address| address.ip());
-        self.services.principals.refusals.note(Code::CertificateRefused.as_str(), who, address, because);
+        self.services.principals.refusals.note(Code::CertificateRefused, who, address, because);
     }
 
     /// Handles requests that concern the process; the replica gets all others.
@@ -574,26 +574,21 @@ impl EventLoop {
     }
 
     /// Answers a client, and counts the answer.
-    pub(crate) fn answer(&mut self, client: ClientId, response: impl Into<WireResponse>) {
-        self.answer_at(self.clock.now(), client, response.into());
+    pub(crate) fn answer(&mut self, client: ClientId, response: Response) {
+        self.answer_at(self.clock.now(), client, response);
     }
 
     /// `answer` for the many answers of one turn, which share one reading of the clock.
-    fn answer_at(&mut self, now: Time, client: ClientId, mut response: WireResponse) {
+    fn answer_at(&mut self, now: Time, client: ClientId, mut response: Response) {
         self.native_clients.note_answered(now, client, &response);
         self.native_clients.withhold(client, &mut response.answer, self.replica.machine());
-        self.native_clients.redact(client, &mut response);
-        if let WireAnswer::Plain(Answer::Refused(Refused::Denied { because })) = &response.answer {
+        self.native_clients.redact(client, &mut response.answer);
+        if let Answer::Refused(Refused::Denied { because }) = &response.answer {
             self.log_denial(client, because);
         }
-        let outcome = match &response.answer {
-            WireAnswer::Plain(answer) => answer.outcome(),
-            WireAnswer::Found { .. } | WireAnswer::Story(_) => "ok",
-        };
-        self.counts.answers.add(outcome, 1);
+        self.counts.answers.add(response.answer.outcome(), 1);
         self.pacing.note_answered(client, response.id);
         self.scheduling.note_answered(now, client, &response);
-        response.facts = self.facts_for(&response.answer);
         match self.loses_reply(client, &response) {
             true => self.transport.lose_reply(client),
             false => self.transport.answer(client, response),
@@ -643,7 +638,7 @@ impl EventLoop {
                 self.complete_status(status);
             }
             if !self.take_own_answer(client, &response) {
-                self.answer_at(answered, client, response.into());
+                self.answer_at(answered, client, response);
             }
         }
         for (ticket, outcome) in core::mem::take(&mut outputs.changes) {

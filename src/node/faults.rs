@@ -136,7 +136,7 @@ impl EventLoop {
         self.story.note_cuts(self.clock.now(), self.replica.core(), &self.cuts.links());
         match self.cuts.links().is_empty() {
             true => self.log.line(Level::Info, "all network links are restored"),
-            false => self.log.problem(Level::Warn, Code::LinksCut.as_str(), &self.cuts.describe(|id| self.name_of(id))),
+            false => self.log.problem(Level::Warn, Code::LinksCut, &self.cuts.describe(|id| self.name_of(id))),
         }
     }
 
@@ -157,7 +157,7 @@ impl EventLoop {
             true => self.log.line(Level::Info, "links and disk run at full speed again"),
             false => self.log.problem(
                 Level::Warn,
-                Code::InjectedFault.as_str(),
+                Code::InjectedFault,
                 &format!("slow or lossy on purpose: {}", faults.describe()),
             ),
         }

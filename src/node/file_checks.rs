@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use raftctl_diagnostic::Code;
-use raftctl_kv::api::NodeFacts;
+use raftctl_kv::api::NodeStatus;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::{Level, Log};
 use raftctl_raft::Core;
@@ -100,22 +100,16 @@ impl FileChecks {
         Ok(FileChecks { jobs, name: file.name.clone(), report: reports })
     }
 
-    pub(crate) fn complete(&self, facts: &mut NodeFacts, core: &Core) {
+    pub(crate) fn complete(&self, status: &mut NodeStatus, core: &Core) {
         let report = self.report.borrow();
         let name = &self.name;
         // While the state is in doubt, only its own checks decide about a replacement.
         let is_replaceable =
-            core.config().voters.iter().any(|voter| *voter != core.id()) && !doubts_state(&facts.problems);
-        let checks = facts.checks.get_or_insert_default();
+            core.config().voters.iter().any(|voter| *voter != core.id()) && !doubts_state(&status.problems);
+        let checks = status.checks.get_or_insert_default();
         checks.files_passed_ms = report.schedule.passed_ms;
         let mut add = |code: Code, what: &str, fix: String| {
-            facts.problems.push(Problem::new(
-                code.as_str(),
-                Severity::Warning,
-                Some(name),
-                format!("{name} {what}"),
-                fix,
-            ));
+            status.problems.push(Problem::new(code, Severity::Warning, Some(name), format!("{name} {what}"), fix));
         };
         if let Some(problem) = &report.problem {
             let remedy = match problem.remedy {
@@ -235,7 +229,7 @@ impl Checker {
                 Ok(Some(cost)) => format!("{damage}; {cost}"),
                 Err(error) => return Ok(problem(&format_args!("the repair has failed: {error}"))),
             };
-            self.log.problem(Level::Warn, Code::StateRepaired.as_str(), &format!("repaired a damaged file: {damage}"));
+            self.log.problem(Level::Warn, Code::StateRepaired, &format!("repaired a damaged file: {damage}"));
             schedule.repaired = Some((wall_ms(), damage));
             self.store(schedule);
         }
@@ -302,7 +296,7 @@ impl Checker {
             return;
         }
         if let Some(problem) = &problem {
-            self.log.problem(Level::Warn, Code::FileDamaged.as_str(), &format!("this node {}", problem.what));
+            self.log.problem(Level::Warn, Code::FileDamaged, &format!("this node {}", problem.what));
         }
         self.report.send_modify(|report| report.problem = problem);
     }

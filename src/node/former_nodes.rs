@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use raftctl_kv::api::problems::{FORMER_NODES, Problem, Severity};
+use raftctl_diagnostic::Code;
+use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_net::host_names::is_loopback;
 use raftctl_observe::{Level, Log};
 use raftctl_storage::layout::{self, FileError, OldNode};
@@ -51,7 +52,7 @@ async fn search(dir: PathBuf, sender: watch::Sender<Found>, log: Arc<Log>) {
         };
         for old in found.iter().flatten().filter(|old| !sender.borrow().as_ref().is_ok_and(|known| known.contains(old)))
         {
-            log.problem(Level::Warn, FORMER_NODES, &format!("a node of a replaced cluster runs: {old}"));
+            log.problem(Level::Warn, Code::FormerNodes, &format!("a node of a replaced cluster runs: {old}"));
         }
         if sender.send(found).is_err() || is_over {
             return;
@@ -98,11 +99,11 @@ fn problem(own: Option<&str>, found: &Found, mut callers: Vec<String>) -> Option
         let (error, name) = (found.as_ref().err()?, own.unwrap_or("a node"));
         let message = format!("{name} cannot look for nodes of the replaced cluster: {error}");
         let fix = "restart it with `cluster restart`, which writes that file again";
-        return Some(Problem::new(FORMER_NODES, Severity::Warning, own, message, fix));
+        return Some(Problem::new(Code::FormerNodes, Severity::Warning, own, message, fix));
     }
     let message =
         format!("nodes of a replaced cluster run, and may accept writes that this one never gets: {}", all.join(", "));
-    Some(Problem::new(FORMER_NODES, Severity::Warning, None, message, fix))
+    Some(Problem::new(Code::FormerNodes, Severity::Warning, None, message, fix))
 }
 
 #[cfg(test)]

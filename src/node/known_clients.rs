@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
 use raftctl_client::{Client, ClientOptions, Endpoint};
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::clients::{CLIENTS_MAX, ClientReport, KnownClient, KnownClients, REFRESH_S};
-use raftctl_kv::api::problems::{Problem, ROTATION_OPEN, Severity};
-use raftctl_kv::api::{Answer, ClientId, Refused};
-use raftctl_kv::codec::client::{WireAnswer, WireResponse};
+use raftctl_kv::api::problems::{Problem, Severity};
+use raftctl_kv::api::{Answer, ClientId, Refused, Response};
 use raftctl_net::host_names::is_loopback;
 use raftctl_observe::{Level, Log};
 use raftctl_raft::{Index, Member, NodeId};
@@ -216,10 +216,10 @@ impl EventLoop {
 
     pub(crate) fn answer_about_clients(&mut self, client: ClientId, id: u64, result: Result<Vec<u8>, Refused>) {
         let answer = match result {
-            Ok(result) => WireAnswer::Found { result, at: Index(0) },
-            Err(because) => WireAnswer::Plain(Answer::Refused(because)),
+            Ok(result) => Answer::Found { result, at: Index(0) },
+            Err(because) => Answer::Refused(because),
         };
-        self.answer(client, WireResponse { id, answer, facts: None });
+        self.answer(client, Response { id, answer });
     }
 
     /// The certificates that the cluster has not locked out, with the rights that they have now, in the order of their
@@ -248,7 +248,7 @@ impl EventLoop {
             let message = "a CA rotation is open, so the old CA is still trusted";
             let option = if self.membership.access.is_key_external() { "--ca=DIR" } else { "--ca" };
             let fix = format!("when `cert show` lists no client of the old CA, run `cert rotate {option} --finish`");
-            problems.push(Problem::new(ROTATION_OPEN, Severity::Info, None, message, fix));
+            problems.push(Problem::new(Code::RotationOpen, Severity::Info, None, message, fix));
         }
         problems
     }

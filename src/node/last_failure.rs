@@ -37,7 +37,7 @@ impl EarlierCrash {
 }
 
 pub fn fatal_entry_problem(node: &str, entry: &FatalEntry) -> Problem {
-    Problem::new(Code::FatalEntry.as_str(), Severity::Error, Some(node), entry.message(node), FatalEntry::FIX)
+    Problem::new(Code::FatalEntry, Severity::Error, Some(node), entry.message(node), FatalEntry::FIX)
 }
 
 fn remove(dir: &Path, log: &Log) {
@@ -86,7 +86,7 @@ pub(crate) fn name_entry_on_panic(dir: &Path, log: &Arc<Log>, echo: bool) {
         };
         let entry = note_entry(&dir, index, &panic.to_string(), &log);
         let what = entry.message("this node");
-        log.problem(Level::Error, Code::FatalEntry.as_str(), &format!("{what}: {}", entry.cause));
+        log.problem(Level::Error, Code::FatalEntry, &format!("{what}: {}", entry.cause));
         if echo {
             // The thread that prints the log may not run again. If this fails too, the files have the index.
             let _ = writeln!(std::io::stderr(), "error[{}]: {what}\n  try: {}", Code::FatalEntry, FatalEntry::FIX);

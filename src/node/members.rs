@@ -10,7 +10,7 @@ use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::api::{
     Administration, AdministrationAnswer, Answer, ClientId, Refused, Request, RequestBody, Response, SettingsChange,
 };
-use raftctl_kv::codec::client::{STATUS_REQUEST_BIT, WireResponse};
+use raftctl_kv::codec::client::STATUS_REQUEST_BIT;
 use raftctl_net::host_names::is_loopback;
 use raftctl_observe::Level;
 use raftctl_raft::{Change, Config, Index, NodeId, Registration, Time};
@@ -141,7 +141,7 @@ impl MembershipSync {
         let message = format!("etcd clients cannot verify {node}, because its certificate lacks the host {host}");
         let fix = "its log shows why it gets no new one; if you keep the CA key, sign its request: \
                    raftctl cert sign --ca DIR";
-        Some(Problem::new(Code::CertificateLacksHost.as_str(), Severity::Warning, name, message, fix))
+        Some(Problem::new(Code::CertificateLacksHost, Severity::Warning, name, message, fix))
     }
 
     /// The node's certificate, for threads that act in its name.
@@ -254,12 +254,11 @@ impl EventLoop {
     /// Tells the clients who the members are, before this node ends. They ask only every few seconds, so this node may
     /// be the only one that they know.
     pub(crate) fn announce_members(&mut self) {
-        let mut status = Box::new(self.replica.status(self.clock.now()));
-        self.complete_status(&mut status);
-        let mut response = WireResponse::from(Response { id: STATUS_REQUEST_BIT, answer: Answer::Status(status) });
-        response.facts = self.facts_for(&response.answer);
+        let status = Box::new(self.status(self.clock.now()));
         for client in self.native_clients.following_members() {
-            self.transport.announce(client, response.clone());
+            let mut answer = Answer::Status(status.clone());
+            self.native_clients.redact(client, &mut answer);
+            self.transport.announce(client, Response { id: STATUS_REQUEST_BIT, answer });
         }
     }
 
@@ -288,7 +287,7 @@ impl EventLoop {
             Ok(false) => {}
             Ok(true) => self.use_identity("the trusted CAs have changed"),
             Err(error) => {
-                self.log.problem(Level::Error, Code::NodeIdentity.as_str(), &format!("cannot use the new CAs: {error}"))
+                self.log.problem(Level::Error, Code::NodeIdentity, &format!("cannot use the new CAs: {error}"))
             }
         }
     }
@@ -298,11 +297,9 @@ impl EventLoop {
         let identity = self.membership.access.identity();
         match self.transport.set_identity(identity) {
             Ok(()) => self.log.line(Level::Info, &format!("{because}: now with {identity:?}")),
-            Err(error) => self.log.problem(
-                Level::Error,
-                Code::NodeIdentity.as_str(),
-                &format!("cannot use the new certificate: {error}"),
-            ),
+            Err(error) => {
+                self.log.problem(Level::Error, Code::NodeIdentity, &format!("cannot use the new certificate: {error}"))
+            }
         }
     }
 

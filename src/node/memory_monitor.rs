@@ -10,7 +10,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
-use raftctl_kv::api::problems::{MEMORY_SHORT, Problem};
+use raftctl_diagnostic::Code;
+use raftctl_kv::api::problems::Problem;
 use raftctl_kv::codec::Settings;
 use raftctl_kv::state_machine::StateMachine;
 use raftctl_memory::{GRACE, Gauge, LARGE_MACHINE_BYTES, Load, MemoryLeft, MemoryRoom, Reading, Trim, limit_to_load};
@@ -103,7 +104,7 @@ impl MemoryMonitor {
     pub fn start(dir: &Path, log: &Arc<Log>) -> std::io::Result<MemoryMonitor> {
         let earlier = MemoryNeed::read(dir);
         if let Some(need) = earlier {
-            log.problem(Level::Warn, MEMORY_SHORT, &format!("this node {}; {}", need.cause(), need.advice()));
+            log.problem(Level::Warn, Code::MemoryShort, &format!("this node {}; {}", need.cause(), need.advice()));
         }
         let written = Mutex::new(Some(earlier));
         let note = Arc::new(Note { dir: dir.to_path_buf(), log: Arc::downgrade(log), written });
@@ -111,7 +112,7 @@ impl MemoryMonitor {
         // An estimate is no reason to refuse a start.
         if let Some(need) = lacking_memory(snapshot_bytes) {
             let what = format!("the data may not fit into the memory of this node: {}", need.advice());
-            log.problem(Level::Warn, MEMORY_SHORT, &what);
+            log.problem(Level::Warn, Code::MemoryShort, &what);
             note.set(Some(need));
             file_thread::flush();
         }
@@ -268,7 +269,11 @@ impl EventLoop {
         }
         match &reading.left {
             MemoryLeft::Little { because, .. } | MemoryLeft::Out { because } => {
-                self.log.problem(Level::Warn, MEMORY_SHORT, &format!("not enough memory for new entries: {because}"));
+                self.log.problem(
+                    Level::Warn,
+                    Code::MemoryShort,
+                    &format!("not enough memory for new entries: {because}"),
+                );
             }
             _ if before.is_low() => self.log.line(Level::Info, "there is enough memory for new entries again"),
             _ => {}

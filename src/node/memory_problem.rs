@@ -1,6 +1,7 @@
 //! Decides what `status` says about the memory of this node, and what it advises.
 
-use raftctl_kv::api::problems::{MEMORY_SHORT, Problem, Severity};
+use raftctl_diagnostic::Code;
+use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_memory::{MemoryLeft, MemoryRoom, Reading};
 use raftctl_replica::{WRITE_ANY_KEY, or_delete_keys};
 use raftctl_storage::layout::MemoryNeed;
@@ -30,7 +31,7 @@ impl MemoryFacts {
     pub fn problem(&self, reading: &Reading, name: Option<&str>) -> Option<Problem> {
         let (called, room) = (name.unwrap_or("a node"), reading.tightest.as_ref()?);
         let problem = |severity, has: &str, fix: String| {
-            Some(Problem::new(MEMORY_SHORT, severity, name, format!("{called} has {has}: {}", room.limit), fix))
+            Some(Problem::new(Code::MemoryShort, severity, name, format!("{called} has {has}: {}", room.limit), fix))
         };
         if let Some(bytes) = self.too_large_state_bytes {
             return problem(
@@ -61,7 +62,7 @@ impl MemoryFacts {
         }
         let need = self.earlier.filter(|need| room.limit.limit_bytes < need.needed_bytes)?;
         let message = format!("before its last start, {called} {}", need.cause());
-        Some(Problem::new(MEMORY_SHORT, Severity::Warning, name, message, need.advice()))
+        Some(Problem::new(Code::MemoryShort, Severity::Warning, name, message, need.advice()))
     }
 }
 

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::{Bytes, BytesMut};
 use raftctl_diagnostic::Code;
-use raftctl_kv::api::{AdministrationAnswer, Answer, ClientId, Refused, RequestBody, Response};
-use raftctl_kv::codec::client::{STATUS_REQUEST_BIT, WireAnswer, WireAsk, WireRequest, WireResponse};
+use raftctl_kv::api::{AdministrationAnswer, Answer, ClientId, Refused, Request, RequestBody, Response};
+use raftctl_kv::codec::client::STATUS_REQUEST_BIT;
 use raftctl_kv::codec::entry::{WriteKind, append_user, has_author, prefixes_of};
 use raftctl_kv::state_machine::{Access, KeyRange, Need, Prefixes, StateMachine, Verdict};
 use raftctl_kv::watchers::places::{WATCHES_MAX, has_place};
@@ -99,7 +99,7 @@ impl NativeClients {
     }
 
     /// Counts new requests. Removes the watches for which there is no place, and returns their refusals.
-    pub fn receive(&mut self, now: Time, client: ClientId, requests: &mut Vec<WireRequest>) -> Vec<Response> {
+    pub fn receive(&mut self, now: Time, client: ClientId, requests: &mut Vec<Request>) -> Vec<Response> {
         let mut refusals = Vec::new();
         let Some(connection) = self.connections.get_mut(&client) else {
             // The connection has ended, so there is no client to answer.
@@ -124,13 +124,13 @@ impl NativeClients {
     pub fn admit(
         &mut self,
         client: ClientId,
-        ask: &mut WireAsk,
+        ask: &mut RequestBody,
         has_authors: bool,
-        judge: impl FnOnce(&Principal, &WireAsk) -> Result<Verdict, Refused>,
+        judge: impl FnOnce(&Principal, &RequestBody) -> Result<Verdict, Refused>,
     ) -> Result<(), Refused> {
         let connection = self.connections.get(&client).ok_or_else(closing)?;
         let verdict = judge(&connection.principal, ask)?;
-        let WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) = ask else { return Ok(()) };
+        let (RequestBody::Write(command) | RequestBody::Traced(command)) = ask else { return Ok(()) };
         let length = command.len();
         connection.name_author(command, verdict, has_authors, &mut self.buffer)?;
         if !connection.is_node {
@@ -140,8 +140,8 @@ impl NativeClients {
     }
 
     /// Lets the replicas judge an admitted write by the etcd user of its client.
-    pub fn name_user(&self, client: ClientId, ask: &mut WireAsk) {
-        if let WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) = ask
+    pub fn name_user(&self, client: ClientId, ask: &mut RequestBody) {
+        if let RequestBody::Write(command) | RequestBody::Traced(command) = ask
             && let Some(user) = self.principal(client).and_then(Principal::user)
         {
             let mut named = BytesMut::from(&command[..]);
@@ -152,17 +152,16 @@ impl NativeClients {
 
     /// Refuses an answer with keys that the client may no longer read. Its request may have waited since before the
     /// rights changed, or before this node learnt of that.
-    pub fn withhold(&self, client: ClientId, answer: &mut WireAnswer, state: &StateMachine) {
-        use WireAnswer::{Plain, Story};
-        if !matches!(answer, Plain(Answer::Value { .. } | Answer::Items { .. } | Answer::Changes { .. }) | Story(_)) {
+    pub fn withhold(&self, client: ClientId, answer: &mut Answer, state: &StateMachine) {
+        if !matches!(answer, Answer::Value { .. } | Answer::Items { .. } | Answer::Changes { .. } | Answer::Story(_)) {
             return;
         }
         let Some(Connection { principal, has_other_prefixes, .. }) = self.connections.get(&client) else { return };
         let need = |key: &[u8]| Need::Keys(Access::Read, KeyRange::one(key));
         let needs = || match &*answer {
-            Plain(Answer::Value { item, .. }) => item.iter().map(|item| need(&item.key)).collect(),
-            Plain(Answer::Items { items, .. }) => items.iter().map(|item| need(&item.key)).collect(),
-            Plain(Answer::Changes { changes, .. }) => changes.iter().map(|change| need(&change.key)).collect(),
+            Answer::Value { item, .. } => item.iter().map(|item| need(&item.key)).collect(),
+            Answer::Items { items, .. } => items.iter().map(|item| need(&item.key)).collect(),
+            Answer::Changes { changes, .. } => changes.iter().map(|change| need(&change.key)).collect(),
             _ => vec![Need::to_read_all()],
         };
         let is_denied = |user| needs().iter().any(|need| !state.user_allows(user, need));
@@ -171,20 +170,20 @@ impl NativeClients {
         {
             // The usual reason would name a key that the client may not know.
             let because = format!("{} may no longer read all of these keys", principal.name);
-            *answer = Plain(Answer::Refused(Refused::Denied { because }));
+            *answer = Answer::Refused(Refused::Denied { because });
         }
     }
 
     /// Removes from an answer what a limited identity may not know. It gets the configuration only for the members, the
     /// CAs and its own declaration, and not for the invitations, other clients, or the history of the settings.
-    pub fn redact(&self, client: ClientId, response: &mut WireResponse) {
+    pub fn redact(&self, client: ClientId, answer: &mut Answer) {
         let limited = || self.connections.get(&client).filter(|connection| connection.principal.is_limited());
-        if let Some(facts) = &mut response.facts
+        if let Answer::Status(status) = answer
             && let Some(connection) = limited()
         {
             // These steps have the names and prefixes of other clients.
-            let codes = [Code::KnownClientExpiring.as_str(), Code::ClientCaExpiring.as_str()];
-            for problem in facts.problems.iter_mut().filter(|problem| codes.contains(&problem.code)) {
+            let codes = [Code::KnownClientExpiring, Code::ClientCaExpiring];
+            for problem in status.problems.iter_mut().filter(|problem| codes.contains(&problem.code)) {
                 problem.fix = "ask an admin, whose status shows the steps".to_owned();
             }
             let own = format!("client {} ", connection.principal.name);
@@ -193,14 +192,13 @@ impl NativeClients {
                 (Code::InjectedFault, "another client has a fault on purpose"),
                 (Code::KnownClientExpiring, "the certificate of another client has expired, or expires soon"),
             ];
-            for problem in facts.problems.iter_mut().filter(|problem| !problem.message.contains(&own)) {
-                if let Some((_, message)) = anonymous.iter().find(|(code, _)| code.as_str() == problem.code) {
+            for problem in status.problems.iter_mut().filter(|problem| !problem.message.contains(&own)) {
+                if let Some((_, message)) = anonymous.iter().find(|(code, _)| *code == problem.code) {
                     problem.message = (*message).to_owned();
                 }
             }
         }
-        if let WireAnswer::Plain(Answer::Administered(AdministrationAnswer::Config { config, .. })) =
-            &mut response.answer
+        if let Answer::Administered(AdministrationAnswer::Config { config, .. }) = answer
             && let Some(connection) = limited()
         {
             config.trust.invitations.clear();
@@ -211,7 +209,7 @@ impl NativeClients {
         }
     }
 
-    pub fn note_answered(&mut self, now: Time, client: ClientId, response: &WireResponse) {
+    pub fn note_answered(&mut self, now: Time, client: ClientId, response: &Response) {
         let Some(connection) = self.connections.get_mut(&client) else { return };
         if connection.watches.remove(&response.id) {
             connection.principal.load.change_watches(1, 0);
@@ -219,8 +217,8 @@ impl NativeClients {
         }
         if !connection.is_node {
             connection.count_answer(&response.answer);
-            connection.follows_members |= response.id & STATUS_REQUEST_BIT != 0
-                && matches!(response.answer, WireAnswer::Plain(Answer::Status(_)));
+            connection.follows_members |=
+                response.id & STATUS_REQUEST_BIT != 0 && matches!(response.answer, Answer::Status(_));
         }
         let Connection { reads, writes, .. } = connection;
         let take = |open: &mut VecDeque<(u64, Time)>| match open.front() {
@@ -228,19 +226,16 @@ impl NativeClients {
             _ => open.remove(open.iter().rposition(|(id, _)| *id == response.id)?),
         };
         let (is_write, request) = match &response.answer {
-            WireAnswer::Plain(Answer::Written { .. } | Answer::Traced { .. }) => (true, take(writes)),
-            WireAnswer::Plain(Answer::Value { .. } | Answer::Items { .. }) | WireAnswer::Found { .. } => {
-                (false, take(reads))
-            }
-            WireAnswer::Plain(Answer::Refused(_)) => match take(writes) {
+            Answer::Written { .. } | Answer::Traced { .. } => (true, take(writes)),
+            Answer::Value { .. } | Answer::Items { .. } | Answer::Found { .. } => (false, take(reads)),
+            Answer::Refused(_) => match take(writes) {
                 None => (false, take(reads)),
                 write => (true, write),
             },
             _ => return,
         };
         // These quick answers would make an overloaded node look faster.
-        let is_retried =
-            matches!(response.answer, WireAnswer::Plain(Answer::Refused(Refused::NotLeader { .. } | Refused::Busy)));
+        let is_retried = matches!(response.answer, Answer::Refused(Refused::NotLeader { .. } | Refused::Busy));
         if let Some((_, began)) = request.filter(|_| !is_retried) {
             self.durations.note(is_write, now.since(began));
         }
@@ -249,19 +244,18 @@ impl NativeClients {
 
 impl Connection {
     /// Counts only requests about data, so that monitoring does not appear as load.
-    fn count(&mut self, now: Time, requests: &[WireRequest]) {
+    fn count(&mut self, now: Time, requests: &[Request]) {
         let mut count = 0;
-        for WireRequest { id, ask } in requests {
+        for Request { id, ask } in requests {
             match ask {
-                WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) => {
+                RequestBody::Write(command) | RequestBody::Traced(command) => {
                     if matches!(WriteKind::of(command), WriteKind::Grant | WriteKind::Renewal) {
                         self.principal.load.count_lease_requests(1);
                     }
                     self.writes.push_back((*id, now));
                 }
-                WireAsk::Plain(RequestBody::Read { .. }) | WireAsk::Query(_) => self.reads.push_back((*id, now)),
-                WireAsk::Plain(RequestBody::Watch { .. } | RequestBody::SnapshotPart { .. }) | WireAsk::ReadFile(_) => {
-                }
+                RequestBody::Read { .. } | RequestBody::Query(_) => self.reads.push_back((*id, now)),
+                RequestBody::Watch { .. } | RequestBody::SnapshotPart { .. } | RequestBody::ReadFile(_) => {}
                 _ => continue,
             }
             count += 1;
@@ -269,22 +263,22 @@ impl Connection {
         self.principal.load.count_requests(count);
     }
 
-    fn count_answer(&self, answer: &WireAnswer) {
+    fn count_answer(&self, answer: &Answer) {
         let load = &self.principal.load;
         match answer {
-            WireAnswer::Plain(Answer::Refused(Refused::Denied { because })) => load.count_refusal(Some(because)),
-            WireAnswer::Plain(Answer::Refused(Refused::Busy)) => load.count_refusal(None),
-            WireAnswer::Plain(Answer::SnapshotPart(part)) => load.count_sent(part.len()),
-            WireAnswer::Plain(answer) => load.count_sent(content_bytes(answer)),
+            Answer::Refused(Refused::Denied { because }) => load.count_refusal(Some(because)),
+            Answer::Refused(Refused::Busy) => load.count_refusal(None),
+            Answer::SnapshotPart(part) => load.count_sent(part.len()),
             // Reports about clients have this form too, and monitoring does not appear as load.
-            WireAnswer::Found { result, .. } if !self.reads.is_empty() => load.count_sent(result.len()),
-            WireAnswer::Found { .. } | WireAnswer::Story(_) => {}
+            Answer::Found { result, .. } if !self.reads.is_empty() => load.count_sent(result.len()),
+            Answer::Found { .. } | Answer::Story(_) => {}
+            answer => load.count_sent(content_bytes(answer)),
         }
     }
 
     /// If the request is a watch, gives it a place among `all` those of the node.
-    fn place_watch(&mut self, request: &WireRequest, all: &mut usize) -> Result<(), Refused> {
-        if !matches!(request.ask, WireAsk::Plain(RequestBody::Watch { .. })) {
+    fn place_watch(&mut self, request: &Request, all: &mut usize) -> Result<(), Refused> {
+        if !matches!(request.ask, RequestBody::Watch { .. }) {
             return Ok(());
         }
         if !has_place(self.principal.load.watches(), *all, WATCHES_MAX) {
@@ -342,21 +336,21 @@ mod tests {
 
     use super::*;
 
-    fn by_prefixes(principal: &Principal, ask: &WireAsk) -> Result<Verdict, Refused> {
+    fn by_prefixes(principal: &Principal, ask: &RequestBody) -> Result<Verdict, Refused> {
         principal.permit(|| ask.policy().scope.needs(), None)
     }
 
-    fn prepared(mut ask: WireAsk, prefix: Option<&str>, has_authors: bool) -> Result<Bytes, &'static str> {
+    fn prepared(mut ask: RequestBody, prefix: Option<&str>, has_authors: bool) -> Result<Bytes, &'static str> {
         let prefixes = prefix.map(|prefix| Prefixes::new([prefix]).unwrap());
         let principal = Principal::new(Default::default(), "shop".to_owned(), prefixes);
         let mut clients = NativeClients::default();
         clients.add(ClientId(1), principal, false);
         clients.admit(ClientId(1), &mut ask, has_authors, by_prefixes).map_err(|refused| refused.code())?;
-        Ok(if let WireAsk::Plain(RequestBody::Write(command)) = ask { command } else { Bytes::new() })
+        Ok(if let RequestBody::Write(command) = ask { command } else { Bytes::new() })
     }
 
-    fn write(command: impl Into<Bytes>) -> WireAsk {
-        WireAsk::Plain(RequestBody::Write(command.into()))
+    fn write(command: impl Into<Bytes>) -> RequestBody {
+        RequestBody::Write(command.into())
     }
 
     fn deletion() -> Bytes {
@@ -379,7 +373,7 @@ mod tests {
         let (meter, mut clients) = (ClientMeter::default(), NativeClients::default());
         let (client, now, prefixes) = (ClientId(1), Time::default(), Prefixes::new(["shop/"]).ok());
         clients.add(client, Principal::new(meter.counter("shop"), "shop".to_owned(), prefixes), false);
-        clients.receive(now, client, &mut vec![WireRequest { id: 1, ask: write(deletion()) }]);
+        clients.receive(now, client, &mut vec![Request { id: 1, ask: write(deletion()) }]);
         clients.admit(client, &mut write(deletion()), true, by_prefixes).unwrap_err();
         assert_eq!((meter.loads()[0].requests, meter.loads()[0].writes), (1, 0));
         clients.note_answered(now, client, &Response { id: 1, answer: Answer::Refused(Refused::Busy) }.into());
@@ -394,7 +388,7 @@ mod tests {
             clients.add(ClientId(client), Principal::new(meter.counter(name), name.to_owned(), None), false);
             let keys = raftctl_kv::api::Keys::One(Vec::new());
             let watch = RequestBody::Watch { keys, after: Index(0), previous: false, wait: Default::default() };
-            let mut requests = (0..33_000).map(|id| WireRequest { id, ask: WireAsk::Plain(watch.clone()) }).collect();
+            let mut requests = (0..33_000).map(|id| Request { id, ask: watch.clone() }).collect();
             clients.receive(Time::default(), ClientId(client), &mut requests);
             requests.len()
         };
@@ -434,19 +428,19 @@ mod tests {
             write(encode_request(&StoreRequest::Compact { revision: 1 })),
             write(encode_request(&StoreRequest::Call { call: b"{}".into() })),
             write(encode_request(&StoreRequest::ChangeUsers(UserChange::TurnOff))),
-            WireAsk::Query(Bytes::new()),
-            WireAsk::ChangeSettings(Box::new(SettingsChange::new(Settings::default(), None))),
-            WireAsk::SetWitness(String::new()),
-            WireAsk::ProbeWitness { address: String::new(), marker: 0 },
-            WireAsk::Story(Default::default()),
-            WireAsk::InjectFaults(Box::default()),
-            WireAsk::ReadFile(FilePart::default()),
-            WireAsk::ListClients,
-            WireAsk::ShareClients(Bytes::new()),
-            WireAsk::Declare(Bytes::new()),
-            WireAsk::Keep(Bytes::new()),
+            RequestBody::Query(Bytes::new()),
+            RequestBody::ChangeSettings(Box::new(SettingsChange::new(Settings::default(), None))),
+            RequestBody::SetWitness(String::new()),
+            RequestBody::ProbeWitness { address: String::new(), marker: 0 },
+            RequestBody::Story(Default::default()),
+            RequestBody::InjectFaults(Box::default()),
+            RequestBody::ReadFile(FilePart::default()),
+            RequestBody::ListClients,
+            RequestBody::ShareClients(Bytes::new()),
+            RequestBody::Declare(Bytes::new()),
+            RequestBody::Keep(Bytes::new()),
         ];
-        let plain = administration.map(RequestBody::Administer).into_iter().chain(bodies).map(WireAsk::Plain);
+        let plain = administration.map(RequestBody::Administer).into_iter().chain(bodies);
         for ask in plain.chain(others) {
             assert_eq!(prepared(ask.clone(), Some("shop/"), true), Err("E0304"), "{ask:?}");
         }
@@ -460,33 +454,33 @@ mod tests {
         clients.replace(ClientId(1), principal(Prefixes::new(["shop/"]).ok()));
         let is_delivered = |key: &str| {
             let change = KeyChange { revision: Index(1), key: key.into(), current: None, previous: None };
-            let answer = WireAnswer::Plain(Answer::Changes { changes: vec![change], up_to: Index(1) });
-            let mut response = WireResponse { id: 1, answer, facts: None };
+            let answer = Answer::Changes { changes: vec![change], up_to: Index(1) };
+            let mut response = Response { id: 1, answer };
             clients.withhold(ClientId(1), &mut response.answer, &StateMachine::new(100, Default::default()));
-            matches!(response.answer, WireAnswer::Plain(Answer::Changes { .. }))
+            matches!(response.answer, Answer::Changes { .. })
         };
         assert_eq!(["shop/open", "billing/rate"].map(is_delivered), [true, false]);
     }
 
     #[test]
     fn a_limited_identity_does_not_see_the_names_and_prefixes_of_other_clients() {
-        use raftctl_kv::api::NodeFacts;
-        use raftctl_kv::api::problems::{CLIENT_EXPIRES, Problem, Severity};
+        use raftctl_kv::api::NodeStatus;
+        use raftctl_kv::api::problems::{Problem, Severity};
         for (prefixes, is_shown) in [(None, true), (Prefixes::new(["shop/"]).ok(), false)] {
             let (meter, mut clients) = (ClientMeter::default(), NativeClients::default());
             clients.add(ClientId(1), Principal::new(meter.counter("shop"), "shop".to_owned(), prefixes), false);
-            let mut facts = NodeFacts::default();
+            let mut facts = NodeStatus::default();
             for (code, message, fix) in [
-                (CLIENT_EXPIRES, "the certificate of client shop expires", "--prefix=billing/"),
-                (CLIENT_EXPIRES, "the certificate of client billing expires", ""),
-                (Code::QuotaFull.as_str(), "the quotas of billing, shop are full", ""),
+                (Code::KnownClientExpiring, "the certificate of client shop expires", "--prefix=billing/"),
+                (Code::KnownClientExpiring, "the certificate of client billing expires", ""),
+                (Code::QuotaFull, "the quotas of billing, shop are full", ""),
             ] {
                 facts.problems.push(Problem::new(code, Severity::Warning, None, message, fix));
             }
-            let answer = WireAnswer::Plain(Answer::Refused(Refused::Busy));
-            let mut response = WireResponse { id: 1, answer, facts: Some(Box::new(facts)) };
-            clients.redact(ClientId(1), &mut response);
-            let problems = response.facts.unwrap().problems;
+            let mut answer = Answer::Status(Box::new(facts));
+            clients.redact(ClientId(1), &mut answer);
+            let Answer::Status(status) = answer else { unreachable!() };
+            let problems = status.problems;
             assert!(problems[0].message.contains("shop"));
             assert!(problems.iter().all(|problem| format!("{problem:?}").contains("billing") == is_shown));
         }

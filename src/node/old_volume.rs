@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::Refused;
-use raftctl_kv::api::problems::{BEHIND_ARCHIVE, Problem, Severity};
+use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::{Level, Log};
 use raftctl_raft::{Candidacy, Config, Index, LogId, Time};
 use raftctl_storage::layout;
@@ -149,7 +149,7 @@ impl EventLoop {
         }
         let Some(missing) = volume.missing else {
             let what = "the store has not answered in time, so this node may lead without a look at its archive";
-            return self.log.problem(Level::Warn, Code::BackupStalled.as_str(), what);
+            return self.log.problem(Level::Warn, Code::BackupStalled, what);
         };
         volume.is_reported = true;
         if let Err(error) = layout::note_behind_archive(&volume.dir, &format!("{}{missing}", volume.subject)) {
@@ -163,7 +163,7 @@ impl EventLoop {
     /// The answer to each request for keys while this node is known to lack archived writes.
     pub(crate) fn old_volume_refusal(&self) -> Option<Refused> {
         let cause = self.old_volume.as_ref()?.cause()?;
-        Some(Refused::Unavailable { because: format!("{cause} ({BEHIND_ARCHIVE})") })
+        Some(Refused::Unavailable { because: format!("{cause} ({})", Code::BehindArchive) })
     }
 
     pub(crate) fn old_volume_problem(&self, name: Option<&str>) -> Option<Problem> {
@@ -173,7 +173,7 @@ impl EventLoop {
                    if all volumes are older copies, restore the archive: raftctl cluster up FILE --fresh --restore ADDRESS; \
                    on Kubernetes, approve the recovery that the pods propose in their logs; \
                    for other containers, or to keep the older state: raftctl explain E0759";
-        Some(Problem::new(BEHIND_ARCHIVE, Severity::Error, name, message, fix))
+        Some(Problem::new(Code::BehindArchive, Severity::Error, name, message, fix))
     }
 }
 

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftctl_kv::api::{Answer, ClientId, Consistency, Refused, Response};
-use raftctl_kv::codec::client::{Question, WireAnswer, WireResponse, decode_query, encode_found, encode_page};
+use raftctl_kv::codec::client::{Question, decode_query, encode_found, encode_page};
 use raftctl_kv::read_cost::{ReadCost, SHORT_BYTES_MAX};
 use raftctl_kv::state_machine::queries::PART_BYTES_MAX;
 use raftctl_kv::state_machine::{Need, Prefixes, QueryResponse, StateMachine, StoreQuery};
@@ -49,9 +49,9 @@ const BEHIND: &str = "the program of this node is still replaying many earlier c
 /// What the event loop needs to answer queries.
 pub struct Queries {
     state_handle: StateHandle,
-    pub answered: mpsc::Receiver<(ClientId, WireResponse)>,
+    pub answered: mpsc::Receiver<(ClientId, Response)>,
     /// Each query reserves the place for its answer when it begins.
-    answers: mpsc::Sender<(ClientId, WireResponse)>,
+    answers: mpsc::Sender<(ClientId, Response)>,
     program_reads: Arc<Semaphore>,
     long_reads: LongReads,
     listings: Listings,
@@ -118,7 +118,7 @@ impl EventLoop {
     }
 
     /// Reserves the place for an answer that another thread will find.
-    pub(crate) fn place_for_answer(&self) -> Result<OwnedPermit<(ClientId, WireResponse)>, Refused> {
+    pub(crate) fn place_for_answer(&self) -> Result<OwnedPermit<(ClientId, Response)>, Refused> {
         let answers = &self.services.queries.answers;
         // An answer gets its memory from the budget only once it is built.
         let open_max = self.memory.budget().capacity().at_once(PART_BYTES_MAX as usize);
@@ -129,7 +129,7 @@ impl EventLoop {
     }
 
     /// Sends the answers that are ready.
-    pub(crate) fn answer_queries(&mut self, first: Option<(ClientId, WireResponse)>) {
+    pub(crate) fn answer_queries(&mut self, first: Option<(ClientId, Response)>) {
         let mut next = first;
         while let Some((client, response)) = next {
             self.answer(client, response);
@@ -142,7 +142,7 @@ impl EventLoop {
         client: ClientId,
         id: u64,
         query: Question,
-        place: OwnedPermit<(ClientId, WireResponse)>,
+        place: OwnedPermit<(ClientId, Response)>,
     ) -> Result<(), Refused> {
         let (state_handle, now_ms) =
             (self.services.queries.state_handle.clone(), self.replica.log_time_now_ms(self.clock.now()));
@@ -157,8 +157,8 @@ impl EventLoop {
             tokio::spawn(async move {
                 let _permit = permit;
                 let answer = read_program(program, &state_handle, read, (query.consistency, query.at_least)).await;
-                let answer = answer.unwrap_or_else(|because| WireAnswer::Plain(Answer::Refused(because)));
-                place.send((client, WireResponse { id, answer, facts: None }));
+                let answer = answer.unwrap_or_else(|because| Answer::Refused(because));
+                place.send((client, Response { id, answer }));
             });
             return Ok(());
         }
@@ -176,15 +176,15 @@ impl EventLoop {
                         Some(listing) => search.run_for_page(listing, query.listed_max, &share, &budget).await,
                         None => search.run(&share, &budget).await.map(|searched| searched.result),
                     };
-                    result.map(|result| WireAnswer::Found { result, at })
+                    result.map(|result| Answer::Found { result, at })
                 }
                 Err(error) => {
                     listing.iter().filter(|_| error == StateQueryError::Damaged).for_each(ListedState::release);
                     Err(refused(error))
                 }
             };
-            let answer = answer.unwrap_or_else(|because| WireAnswer::Plain(Answer::Refused(because)));
-            place.send((client, WireResponse { id, answer, facts: None }));
+            let answer = answer.unwrap_or_else(|because| Answer::Refused(because));
+            place.send((client, Response { id, answer }));
         });
         Ok(())
     }
@@ -275,7 +275,7 @@ async fn read_program(
     state_handle: &StateHandle,
     read: Vec<u8>,
     (consistency, at_least): (Consistency, Index),
-) -> Result<WireAnswer, Refused> {
+) -> Result<Answer, Refused> {
     let program = program.ok_or_else(|| Refused::Unavailable { because: NO_PROGRAM.to_owned() })?;
     let View { at, program_calls_given_up_to, .. } =
         state_handle.position(consistency, at_least).await.map_err(refused)?;
@@ -286,7 +286,7 @@ async fn read_program(
     let answer = timeout(PROGRAM_READ_TIME_MAX, program.read(read)).await;
     let late = || Err(format!("the program did not answer for {} s", PROGRAM_READ_TIME_MAX.as_secs()));
     let answer = answer.unwrap_or_else(|_| late()).map_err(|because| Refused::Unavailable { because })?;
-    Ok(WireAnswer::Found { result: encode_found(Ok(QueryResponse::Program(answer))), at })
+    Ok(Answer::Found { result: encode_found(Ok(QueryResponse::Program(answer))), at })
 }
 
 fn refused(error: StateQueryError) -> Refused {

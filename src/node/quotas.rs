@@ -120,7 +120,7 @@ impl Quotas {
             count => format!("the quotas of {} and {} more are full", full[..NAMED_MAX].join(", "), count - NAMED_MAX),
         };
         let fix = "raise `quota`, or delete keys; for the use, see: raftctl top";
-        Some(Problem::new(Code::QuotaFull.as_str(), Severity::Warning, None, message, fix))
+        Some(Problem::new(Code::QuotaFull, Severity::Warning, None, message, fix))
     }
 
     fn is_outdated(&self, replica: &Replica) -> bool {

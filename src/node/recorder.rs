@@ -21,7 +21,6 @@ use jiff::Timestamp;
 use raftctl_kv::api::{
     Answer, ClientId, CutLinks, InjectedFaults, Refused, Response, STORY_WAIT_MAX, StoryPlace, StoryRequest,
 };
-use raftctl_kv::codec::client::{WireAnswer, WireResponse};
 use raftctl_observe::{Level, LogFile, file_thread, severity};
 use raftctl_raft::{Core, Envelope, Event, Index, LogId, NodeId, Term, Time};
 use raftctl_storage::layout;
@@ -639,7 +638,7 @@ impl EventLoop {
             return;
         }
         for (client, id, text) in self.story.answers(now, self.replica.core()) {
-            self.answer(client, WireResponse { id, answer: WireAnswer::Story(text), facts: None });
+            self.answer(client, Response { id, answer: Answer::Story(text) });
         }
     }
 }

@@ -103,7 +103,7 @@ impl EventLoop {
                    only if that restore was a mistake, stop the other cluster, and give up its writes: \
                    raftctl snapshot keep-cluster FILE; \
                    on Kubernetes, approve what the leader's pod proposes in its log";
-        Some(Problem::new(Code::ClusterReplaced.as_str(), Severity::Error, name, message, fix))
+        Some(Problem::new(Code::ClusterReplaced, Severity::Error, name, message, fix))
     }
 }
 

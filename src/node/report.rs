@@ -9,10 +9,9 @@ use raftctl_diagnostic::Code;
 use raftctl_kv::api::judgement::Known;
 use raftctl_kv::api::problems::{self, Gate, Problem, Severity};
 use raftctl_kv::api::{
-    Answer, ClientId, Consistency, HEARD_TIMEOUTS, Judgement, MemberHealth, NodeFacts, NodeStatus, Query, Request,
-    RequestBody, Response,
+    Answer, ClientId, Consistency, HEARD_TIMEOUTS, Judgement, MemberHealth, NodeStatus, Query, Request, RequestBody,
+    Response,
 };
-use raftctl_kv::codec::client::WireAnswer;
 use raftctl_net::host_names::is_loopback;
 use raftctl_observe::EtcdMeter;
 use raftctl_observe::etcd_metrics::{self, EtcdFacts};
@@ -33,17 +32,17 @@ use crate::round_trips::Load;
 pub const OWN: ClientId = ClientId(0);
 
 /// Code of the problem that the node's TCP port cannot be used.
-pub const TCP_UNUSABLE: &str = Code::TcpUnusable.as_str();
+pub const TCP_UNUSABLE: Code = Code::TcpUnusable;
 
 /// Code of the problem that the address for health checks and metrics cannot be used.
-pub const HTTP_UNUSABLE: &str = Code::HttpUnavailable.as_str();
+pub const HTTP_UNUSABLE: Code = Code::HttpUnavailable;
 
 /// Code of the problem that the address for programs written for etcd cannot be used.
-pub const ETCD_UNUSABLE: &str = Code::EtcdUnavailable.as_str();
+pub const ETCD_UNUSABLE: Code = Code::EtcdUnavailable;
 
 /// Code of the problem that a node has received etcd requests that it cannot read, and the time for which the node
 /// reports this problem.
-pub const ETCD_UNREADABLE: &str = Code::EtcdClientFailed.as_str();
+pub const ETCD_UNREADABLE: Code = Code::EtcdClientFailed;
 const UNREADABLE_REPORTED_FOR: Duration = Duration::from_secs(600);
 
 /// Id of the read that proves readiness; reads for state queries have other ids.
@@ -103,7 +102,7 @@ impl EventLoop {
     /// The reply has only the code, because probes need no authentication and a message may name a key.
     fn failed_probe(&self, now: Time, gate: Gate) -> Option<Reply> {
         let name = self.name_of(self.replica.core().id());
-        let problem = self.node_facts(now).problems.into_iter().find(|problem| problem.blocks_at(gate, &name))?;
+        let problem = self.status(now).problems.into_iter().find(|problem| problem.blocks_at(gate, &name))?;
         Some(bad(&format!("the node reports {}", problem.code)))
     }
 
@@ -135,8 +134,14 @@ impl EventLoop {
         true
     }
 
-    /// Adds the facts that only the process knows to the replica's status.
-    pub(crate) fn complete_status(&self, status: &mut NodeStatus) {
+    pub(crate) fn status(&self, now: Time) -> NodeStatus {
+        let mut status = self.replica.status(now);
+        self.complete_status(&mut status);
+        status
+    }
+
+    /// Adds the paths, the version and the disk of the process to the replica's status.
+    pub(crate) fn describe_process(&self, status: &mut NodeStatus) {
         status.cluster.clone_from(&self.facts.cluster);
         status.pid = std::process::id();
         env!("CARGO_PKG_VERSION").clone_into(&mut status.version);
@@ -157,43 +162,37 @@ impl EventLoop {
             written.and_then(|time| jiff::Timestamp::try_from(time).ok()).map(|time| time.to_string());
     }
 
-    /// Facts that are sent together with a status, because the status has no fields for them.
-    pub(crate) fn facts_for(&self, answer: &WireAnswer) -> Option<Box<NodeFacts>> {
-        matches!(answer, WireAnswer::Plain(Answer::Status(_))).then(|| Box::new(self.node_facts(self.clock.now())))
-    }
-
-    fn node_facts(&self, now: Time) -> NodeFacts {
-        let mut facts = self.replica.facts(now);
-        facts.problems.extend(self.seen_problems());
-        facts.problems.extend(self.client_problems());
-        facts.problems.extend(self.quotas.problem());
-        facts.reports_expiries = true;
-        facts.has_external_ca = self.membership.access.is_key_external();
-        self.file_checks.complete(&mut facts, self.replica.core());
-        facts.disk_needed_bytes = Some(self.disk.needed_bytes());
-        facts.oldest_state = *self.oldest_state.lock().expect("no holder of the lock panics");
-        facts.clients = u32::try_from(self.transport.client_count()).unwrap_or(u32::MAX);
-        facts.backup = self.facts.backup.as_ref().map(|backup| backup.reports.borrow().recent_facts());
-        facts.clock_ms = Some(wall_ms());
-        facts.build = raftctl_system::build_id::own().map(str::to_owned);
-        facts.has_secret = Some(self.facts.secret.is_some());
-        facts.secret_fingerprint = self.facts.secret.as_ref().and_then(|fingerprint| fingerprint.borrow().clone());
-        facts.etcd.clone_from(&self.facts.etcd);
-        facts.faults = self.faults.present().clone();
-        if let Some(facts) = &mut facts.witness {
-            self.witness.complete(now, facts);
+    /// Adds all that only the process knows to the replica's status.
+    pub(crate) fn complete_status(&self, status: &mut NodeStatus) {
+        self.describe_process(status);
+        status.problems.extend(self.seen_problems());
+        status.problems.extend(self.client_problems());
+        status.problems.extend(self.quotas.problem());
+        status.has_external_ca = self.membership.access.is_key_external();
+        self.file_checks.complete(status, self.replica.core());
+        status.disk_needed_bytes = Some(self.disk.needed_bytes());
+        status.oldest_state = *self.oldest_state.lock().expect("no holder of the lock panics");
+        status.clients = u32::try_from(self.transport.client_count()).unwrap_or(u32::MAX);
+        status.backup = self.facts.backup.as_ref().map(|backup| backup.reports.borrow().recent_facts());
+        status.clock_ms = Some(wall_ms());
+        status.build = raftctl_system::build_id::own().map(str::to_owned);
+        status.has_secret = self.facts.secret.is_some();
+        status.secret_fingerprint = self.facts.secret.as_ref().and_then(|fingerprint| fingerprint.borrow().clone());
+        status.etcd.clone_from(&self.facts.etcd);
+        status.faults = self.faults.present().clone();
+        if let Some(facts) = &mut status.witness {
+            self.witness.complete(self.clock.now(), facts);
         }
-        if let (Some(facts), Some(program)) = (&mut facts.program, &self.program) {
+        if let (Some(facts), Some(program)) = (&mut status.program, &self.program) {
             facts.is_starting = program.is_starting();
         }
         let connected = self.transport.connected_peers();
         let core = self.replica.core();
         let others = core.config().members.iter().map(|member| member.id).filter(|id| *id != core.id());
-        facts.apart_from = others.filter(|id| !connected.contains(id)).collect();
-        facts
+        status.apart_from = others.filter(|id| !connected.contains(id)).collect();
     }
 
-    /// Problems that only the process knows, and for which a status has no field. `Replica::facts` has those
+    /// Problems that only the process knows, and for which a status has no field. `Replica::status` has those
     /// that only the replica knows.
     fn seen_problems(&self) -> Vec<Problem> {
         let core = self.replica.core();
@@ -250,26 +249,22 @@ impl EventLoop {
         let dir = Path::new(&self.facts.data_dir).parent();
         let upgrade = dir.is_some_and(|dir| layout::files::UPGRADE_OPEN.path_in(dir).exists()).then(|| {
             let fix = "when the new version has proved itself: raftctl cluster upgrade --finish";
-            Problem::new(Code::UpgradeOpen.as_str(), Severity::Info, None, "an upgrade is still open", fix)
+            Problem::new(Code::UpgradeOpen, Severity::Info, None, "an upgrade is still open", fix)
         });
         stolen.into_iter().chain(upgrade).collect()
     }
 
     /// The text of `/metrics`.
     pub(crate) fn metrics(&self, now: Time) -> String {
-        let mut status = self.replica.status(now);
-        self.complete_status(&mut status);
+        let status = self.status(now);
         let (clients, peers) = self.transport.traffic();
         let mut answers = self.counts.answers.clone();
         self.transport.refused_requests().into_iter().for_each(|(code, count)| answers.add(code, count));
-        let facts = self.node_facts(now);
         let is_leader = status.is_leader();
-        let judgement = is_leader.then(|| Judgement::by_leader(&status, &facts, &Known::default()));
+        let judgement = is_leader.then(|| Judgement::by_leader(&status, &Known::default()));
         let input = MetricsInput {
-            problems: self.problems(&status, &facts, judgement.as_ref()),
+            problems: self.problems(&status, judgement.as_ref()),
             judgement,
-            checks: facts.checks.clone(),
-            disk_needed_bytes: facts.disk_needed_bytes,
             entries_applied: self.replica.entries_applied(),
             snapshots_taken: self.counts.snapshots_taken,
             requests: self.counts.requests.clone(),
@@ -280,8 +275,8 @@ impl EventLoop {
             syncs: histogram(&self.sync_latency.counts()),
             usage: usage::of_this_process(),
             wall_ms: wall_ms(),
-            resources: self.resources().into_iter().chain(super::backup::gauges(facts.backup.as_ref())).collect(),
-            witness: facts.witness.as_ref().map(|witness| (witness.clone(), self.witness.requests)),
+            resources: self.resources().into_iter().chain(super::backup::gauges(status.backup.as_ref())).collect(),
+            witness_requests: self.witness.requests,
             status,
         };
         let for_etcd = self.services.etcd_meter.as_deref().map(|meter| self.etcd_metrics(&input, meter));
@@ -303,12 +298,12 @@ impl EventLoop {
 
     /// Codes of all problems that this node knows: its own, and those of the cluster around it. Only a leader knows of
     /// problems of others.
-    fn problems(&self, status: &NodeStatus, facts: &NodeFacts, judgement: Option<&Judgement>) -> Vec<&'static str> {
-        let mut codes: Vec<&'static str> = problems::of_node_with(status, facts, jiff::Timestamp::now())
+    fn problems(&self, status: &NodeStatus, judgement: Option<&Judgement>) -> Vec<&'static str> {
+        let mut codes: Vec<&'static str> = problems::of_node(status, &Default::default())
             .iter()
-            .chain(&facts.problems)
+            .chain(&status.problems)
             .filter(|problem| problem.severity > Severity::Info)
-            .map(|problem| problem.code)
+            .map(|problem| problem.code.as_str())
             .collect();
         let is_leader = status.is_leader();
         if status.leader.is_none() || judgement.is_some_and(|judged| judged.takes_writes != Some(true)) {

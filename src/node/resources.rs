@@ -14,17 +14,17 @@ use crate::event_loop::EventLoop;
 
 /// Code of the problem that a node will soon refuse clients, because its process may not open more files and
 /// connections.
-pub const OPEN_FILES_LOW: &str = Code::OpenFiles.as_str();
+pub const OPEN_FILES_LOW: Code = Code::OpenFiles;
 
 /// Code of the problem that a node's disk will soon accept no more files.
-pub const INODES_LOW: &str = Code::InodesShort.as_str();
+pub const INODES_LOW: Code = Code::InodesShort;
 
 /// Code of the problem that nodes will soon drop the oldest changes from the history, because programs have not
 /// compacted it.
-pub const HISTORY_LONG: &str = Code::HistoryUncompacted.as_str();
+pub const HISTORY_LONG: Code = Code::HistoryUncompacted;
 
 /// Code of the problem that clients have reached a limit of a node.
-pub const LIMIT_REACHED: &str = Code::ClientLimit.as_str();
+pub const LIMIT_REACHED: Code = Code::ClientLimit;
 
 const MIB: u64 = 1 << 20;
 

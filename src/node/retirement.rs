@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use raftctl_kv::api::problems::{Problem, RETIRED_NODES, Severity};
+use raftctl_diagnostic::Code;
+use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::Level;
 use raftctl_raft::{ClusterId, Index, LogId, Term};
 use raftctl_transport::identity::Replaced;
@@ -40,7 +41,7 @@ impl EventLoop {
         let address = SocketAddr::new(address.ip().to_canonical(), address.port());
         let others = &mut self.retirement.others;
         if others.len() < REPORTED_MAX && others.insert(address, reason.clone()).is_none() {
-            self.log.problem(Level::Warn, RETIRED_NODES, &retired(address, &reason));
+            self.log.problem(Level::Warn, Code::Superseded, &retired(address, &reason));
         }
     }
 
@@ -48,7 +49,7 @@ impl EventLoop {
     pub(crate) fn retired_nodes(&self, name: Option<&str>) -> Vec<Problem> {
         let fix = "its data is kept on its machine, where reading it may need root; `raftctl explain E0615` shows how to copy writes";
         let problem = |(address, reason): (&SocketAddr, &String)| {
-            Problem::new(RETIRED_NODES, Severity::Info, name, retired(*address, reason), fix)
+            Problem::new(Code::Superseded, Severity::Info, name, retired(*address, reason), fix)
         };
         self.retirement.others.iter().map(problem).collect()
     }

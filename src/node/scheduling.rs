@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use raftctl_kv::api::{Answer, ClientId, Query, Refused, Request, RequestBody, Response};
 use raftctl_kv::codec::client::policy::Scope;
-use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse};
 use raftctl_kv::codec::entry::{WriteKind, author_of};
 use raftctl_kv::state_machine::{ENTRY_VERSION_OF_AUTHORS, Verdict};
 use raftctl_raft::Time;
@@ -25,17 +24,17 @@ pub struct Scheduling {
 }
 
 impl Scheduling {
-    pub fn note_answered(&mut self, now: Time, client: ClientId, response: &WireResponse) {
+    pub fn note_answered(&mut self, now: Time, client: ClientId, response: &Response) {
         self.queues.note_answered(now, client, response.id, || match &response.answer {
-            WireAnswer::Plain(Answer::Refused(_)) | WireAnswer::Story(_) => None,
-            WireAnswer::Plain(answer) => Some(cost_bytes(answer)),
-            WireAnswer::Found { result, .. } => Some(result.len()),
+            Answer::Refused(_) | Answer::Story(_) => None,
+            Answer::Found { result, .. } => Some(result.len()),
+            answer => Some(cost_bytes(answer)),
         });
     }
 }
 
 impl EventLoop {
-    pub(crate) fn take_requests(&mut self, now: Time, wall: u64, client: ClientId, mut requests: Vec<WireRequest>) {
+    pub(crate) fn take_requests(&mut self, now: Time, wall: u64, client: ClientId, mut requests: Vec<Request>) {
         for refusal in self.native_clients.receive(now, client, &mut requests) {
             self.answer(client, refusal);
         }
@@ -63,7 +62,7 @@ impl EventLoop {
                 self.scheduling.queues.offer(identity, client, request)
             };
             if let Some(request) = free {
-                self.take_wire_request(now, wall, client, request);
+                self.admit_and_take(now, wall, client, request);
             }
         }
         self.begin_requests(now, wall);
@@ -84,12 +83,12 @@ impl EventLoop {
 
     fn begin_requests(&mut self, now: Time, wall: u64) {
         while let Some((client, request)) = self.scheduling.queues.pop(now) {
-            self.take_wire_request(now, wall, client, request);
+            self.admit_and_take(now, wall, client, request);
         }
     }
 
     /// This comes after the wait for a fair share, because the client may have lost rights meanwhile.
-    fn admit(&mut self, client: ClientId, ask: &mut WireAsk) -> Result<(), Refused> {
+    fn admit(&mut self, client: ClientId, ask: &mut RequestBody) -> Result<(), Refused> {
         let (core, access) = (self.replica.core(), &self.membership.access);
         let has_authors = core.config().entry_version >= ENTRY_VERSION_OF_AUTHORS;
         let mut by_user = Verdict::Allowed;
@@ -111,36 +110,36 @@ impl EventLoop {
             .map_or(Ok(()), Err)
     }
 
-    fn take_wire_request(&mut self, now: Time, wall: u64, client: ClientId, request: WireRequest) {
-        let WireRequest { id, mut ask } = request;
+    fn admit_and_take(&mut self, now: Time, wall: u64, client: ClientId, request: Request) {
+        let Request { id, mut ask } = request;
         if let Err(because) = self.admit(client, &mut ask) {
             return self.answer(client, Response { id, answer: Answer::Refused(because) });
         }
         self.watch_write(client, id, &ask);
         match ask {
             // Its answer would be refused, so it gets no read round.
-            WireAsk::Plain(RequestBody::Read { query: Query::Scan { .. }, .. })
+            RequestBody::Read { query: Query::Scan { .. }, .. }
                 if self.transport.client_flow(client).is_some_and(|flow| flow.is_behind()) =>
             {
                 self.answer(client, Response { id, answer: Answer::Refused(Refused::Busy) });
             }
-            WireAsk::Plain(ask) => self.take_request(now, wall, client, Request { id, ask }),
-            WireAsk::Query(query) => self.take_query(client, id, &query),
-            WireAsk::ChangeSettings(change) => self.take_settings_change(now, client, id, *change),
-            WireAsk::SetWitness(address) => self.take_witness_request(now, client, id, &address),
-            WireAsk::ProbeWitness { address, marker } => self.take_witness_probe(client, id, &address, marker),
-            WireAsk::CheckWitness => {
+            RequestBody::Query(query) => self.take_query(client, id, &query),
+            RequestBody::ChangeSettings(change) => self.take_settings_change(now, client, id, *change),
+            RequestBody::SetWitness(address) => self.take_witness_request(now, client, id, &address),
+            RequestBody::ProbeWitness { address, marker } => self.take_witness_probe(client, id, &address, marker),
+            RequestBody::CheckWitness => {
                 self.witness.check_soon(now);
                 self.take_request(now, wall, client, Request { id, ask: RequestBody::Status });
             }
-            WireAsk::Story(request) => self.take_story_request(now, client, id, request),
-            WireAsk::InjectFaults(request) => self.take_fault_request(now, client, id, *request),
-            WireAsk::ReadClientFaults => self.take_client_fault_request(client, id),
-            WireAsk::ReadFile(part) => self.take_file_request(client, id, part),
-            WireAsk::ListClients => self.list_clients(client, id),
-            WireAsk::ShareClients(list) => self.take_shared_clients(client, id, &list),
-            WireAsk::Declare(change) => self.take_declaration_change(client, id, &change),
-            WireAsk::Keep(request) => self.take_keep_request(client, id, &request),
+            RequestBody::Story(request) => self.take_story_request(now, client, id, request),
+            RequestBody::InjectFaults(request) => self.take_fault_request(now, client, id, *request),
+            RequestBody::ReadClientFaults => self.take_client_fault_request(client, id),
+            RequestBody::ReadFile(part) => self.take_file_request(client, id, part),
+            RequestBody::ListClients => self.list_clients(client, id),
+            RequestBody::ShareClients(list) => self.take_shared_clients(client, id, &list),
+            RequestBody::Declare(change) => self.take_declaration_change(client, id, &change),
+            RequestBody::Keep(request) => self.take_keep_request(client, id, &request),
+            ask => self.take_request(now, wall, client, Request { id, ask }),
         }
     }
 }
@@ -167,13 +166,13 @@ fn judge_user(
     })
 }
 
-fn command_of(request: &WireRequest) -> Option<&[u8]> {
+fn command_of(request: &Request) -> Option<&[u8]> {
     match &request.ask {
-        WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) => Some(command),
+        RequestBody::Write(command) | RequestBody::Traced(command) => Some(command),
         _ => None,
     }
 }
 
-fn is_renewal(request: &WireRequest) -> bool {
+fn is_renewal(request: &Request) -> bool {
     command_of(request).is_some_and(|command| WriteKind::of(command) == WriteKind::Renewal)
 }

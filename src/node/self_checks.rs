@@ -31,7 +31,7 @@ pub(crate) fn start(dir: &Path, file: &NodeFile, log: &Log, replica: &mut Replic
         let unwritten = check_record::write(&RealDisk, &data_dir, &record).err();
         let outcome = unwritten.map_or("it begins anew".to_owned(), |error| format!("it cannot be replaced: {error}"));
         let what = format!("cannot read {}: {error}; {outcome}", check_record::path(&data_dir).display());
-        log.problem(Level::Warn, Code::FileDamaged.as_str(), &what);
+        log.problem(Level::Warn, Code::FileDamaged, &what);
         record
     });
     replica.start_checks(now, CheckSetup::new(record, file.storage.on_corruption == OnCorruption::Recover));

@@ -195,7 +195,7 @@ fn run_serving(options: &NodeOptions, hooks: Hooks) -> Result<Finished, NodeErro
     match &ended {
         Ok(Finished::Removed) => log.line(Level::Warn, &text),
         Ok(_) => log.line(Level::Info, &text),
-        Err(error) => log.problem(Level::Error, error.code().as_str(), &text),
+        Err(error) => log.problem(Level::Error, error.code(), &text),
     }
     EventsFile::open(&options.dir).note(Record::of(0, &file.name, NodeEvent::Stop { because }), 0);
     raftctl_observe::file_thread::flush();
@@ -442,7 +442,7 @@ fn recall_witness(dir: &Path, log: &Log, replica: &mut Replica, now: Time) -> No
         Ok(seen) => replica.step(now, wall_ms(), Input::WitnessSeen(Box::new(seen))),
         Err(error) => {
             let what = format!("cannot read data/witness: {error}; this node would not notice a restored witness");
-            log.problem(Level::Warn, Code::WitnessUnusable.as_str(), &what);
+            log.problem(Level::Warn, Code::WitnessUnusable, &what);
         }
     }
     noted

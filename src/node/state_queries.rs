@@ -436,8 +436,9 @@ impl EventLoop {
                 }
                 QueryKind::Changes(after, sender) => drop(sender.send(Ok(view_of_changes(machine, after, &view)))),
                 QueryKind::Status(sender) => {
+                    // Each lease grant asks, so this leaves out the problems of the process.
                     let mut content = Box::new(self.replica.status(now));
-                    self.complete_status(&mut content);
+                    self.describe_process(&mut content);
                     drop(sender.send(Ok(view.with(content))));
                 }
                 QueryKind::Config(sender) => {

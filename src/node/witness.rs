@@ -25,7 +25,7 @@ use tokio::time::timeout;
 use crate::event_loop::EventLoop;
 
 /// Code of the problem that a node cannot use the witness.
-const UNUSABLE: &str = Code::WitnessUnusable.as_str();
+const UNUSABLE: Code = Code::WitnessUnusable;
 
 /// Pauses between two checks: after a good one, and after a failed one. Nobody needs the witness before a node has gone,
 /// and then it would be too late to notice that a share is no longer mounted.

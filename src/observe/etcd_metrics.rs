@@ -44,7 +44,7 @@ fn storage(page: &mut Page, node: &MetricsInput, data_bytes: u64) {
     let help = "Size of the data directory, which needs no defragmentation.";
     page.gauge("etcd_mvcc_db_total_size_in_use_in_bytes", help, data_bytes);
     if let Some(free_bytes) = node.status.disk_free_bytes {
-        let quota = data_bytes.saturating_add(free_bytes).saturating_sub(node.disk_needed_bytes.unwrap_or(0));
+        let quota = data_bytes.saturating_add(free_bytes).saturating_sub(node.status.disk_needed_bytes.unwrap_or(0));
         let help = "Size of the data directory at which the disk is too full for new entries.";
         page.gauge("etcd_server_quota_backend_bytes", help, quota);
     }

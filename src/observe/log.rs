@@ -10,6 +10,8 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use raftctl_diagnostic::Code;
+
 use crate::file::{LOG_FILE_BYTES_MAX, LogFile};
 use crate::file_thread;
 use crate::level::Level;
@@ -88,7 +90,7 @@ impl Log {
     }
 
     /// Writes one line that begins with `code`, about which `raftctl explain` says more.
-    pub fn problem(&self, level: Level, code: &str, text: &str) {
+    pub fn problem(&self, level: Level, code: Code, text: &str) {
         self.line(level, &format!("{code} {text}"));
     }
 

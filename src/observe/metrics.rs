@@ -7,7 +7,7 @@
 use core::fmt::{Display, Write as _};
 use std::collections::BTreeMap;
 
-use raftctl_kv::api::{CheckFacts, Judgement, NodeStatus, Traffic, WitnessFacts};
+use raftctl_kv::api::{CheckFacts, Judgement, NodeState, NodeStatus, Traffic};
 use raftctl_system::usage::Usage;
 use serde::Serialize;
 
@@ -57,11 +57,8 @@ pub struct MetricsInput {
     pub wall_ms: u64,
     /// The judgement of the cluster, if this node leads.
     pub judgement: Option<Judgement>,
-    /// Disk space that must be free so that the node takes new entries.
-    pub disk_needed_bytes: Option<u64>,
     /// Codes of the current problems.
     pub problems: Vec<&'static str>,
-    pub checks: Option<CheckFacts>,
     pub entries_applied: u64,
     pub snapshots_taken: u64,
     /// By `RequestBody::kind`.
@@ -75,8 +72,8 @@ pub struct MetricsInput {
     pub usage: Option<Usage>,
     /// Resources that the process may run out of: name, meaning, and number.
     pub resources: Vec<(&'static str, &'static str, u64)>,
-    /// With a witness: what this node knows about it, and the number of its requests to it.
-    pub witness: Option<(WitnessFacts, u64)>,
+    /// Number of requests to the witness.
+    pub witness_requests: u64,
 }
 
 /// The text of `/metrics`.
@@ -86,16 +83,16 @@ pub fn render(facts: &MetricsInput) -> String {
     log(&mut page, facts);
     members(&mut page, &facts.status);
     judgement(&mut page, facts.judgement.as_ref());
-    if let Some((witness, requests)) = &facts.witness {
+    if let Some(witness) = &facts.status.witness {
         let help = "1 if the node leads without the other of two voters.";
         page.gauge("raftctl_works_alone", help, u8::from(witness.is_alone));
         if witness.checks_on_request() {
             let help = "1 if the node's last check of the witness succeeded. Only two voters report it.";
             page.gauge("raftctl_witness_usable", help, u8::from(witness.is_usable()));
         }
-        page.counter("raftctl_witness_requests_total", "Requests of the node to the witness.", *requests);
+        page.counter("raftctl_witness_requests_total", "Requests of the node to the witness.", facts.witness_requests);
     }
-    self_checks(&mut page, facts.checks.as_ref());
+    self_checks(&mut page, facts.status.checks.as_ref());
     clients(&mut page, facts);
     process(&mut page, facts);
     page.text
@@ -117,11 +114,11 @@ pub fn render_etcd(cluster: &str, meter: &EtcdMeter) -> String {
 }
 
 fn consensus(page: &mut Page, status: &NodeStatus) {
-    const ROLES: [&str; 6] = ["leader", "follower", "pre-candidate", "candidate", "learner", "recovering"];
+    use NodeState::{Candidate, Follower, Leader, Learner, PreCandidate, Recovering};
     page.gauge("raftctl_term", "Current term of the node.", status.term.0);
     page.family("raftctl_role", "gauge", "1 for the current state of the node, 0 for all others.");
-    for role in ROLES {
-        page.sample("", &[("role", role)], u8::from(status.state == role));
+    for role in [Leader, Follower, PreCandidate, Candidate, Learner, Recovering] {
+        page.sample("", &[("role", role.word())], u8::from(status.state == role));
     }
     page.gauge("raftctl_leader_known", "1 if the node knows a leader.", u8::from(status.leader.is_some()));
     let help = "Elections started by the node since its process started.";
@@ -147,7 +144,7 @@ fn log(page: &mut Page, facts: &MetricsInput) {
     if let Some(free) = status.disk_free_bytes {
         page.gauge("raftctl_disk_free_bytes", "Free space on the disk with the node's data.", free);
     }
-    if let Some(needed) = facts.disk_needed_bytes {
+    if let Some(needed) = status.disk_needed_bytes {
         let help = "Free disk space below which the node accepts no new entries.";
         page.gauge("raftctl_disk_needed_bytes", help, needed);
     }
@@ -227,10 +224,6 @@ fn clients(page: &mut Page, facts: &MetricsInput) {
     };
     by_sort("raftctl_connections_open", "gauge", "Open connections.", |one| one.open);
     by_sort("raftctl_connections_opened_total", "counter", "Connections since the process started.", |one| one.opened);
-    // These names and the new ones differ only in their ending. They stay for programs that already read them.
-    by_sort("raftctl_connections", "gauge", "Deprecated: raftctl_connections_open.", |one| one.open);
-    let help = "Deprecated: raftctl_connections_opened_total.";
-    by_sort("raftctl_connections_total", "counter", help, |one| one.opened);
     by_sort("raftctl_received_bytes_total", "counter", "Bytes received over UDP.", |one| one.received_bytes);
     by_sort("raftctl_sent_bytes_total", "counter", "Bytes sent over UDP.", |one| one.sent_bytes);
     let help = "Messages whose sender did not match their certificate.";
@@ -398,7 +391,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use raftctl_kv::api::judgement::Known;
-    use raftctl_kv::api::{MemberStatus, NodeFacts};
+    use raftctl_kv::api::{MemberKind, MemberStatus, NodeState, NodeStatus};
     use raftctl_raft::{Index, NodeId, Term};
 
     use super::*;
@@ -410,7 +403,7 @@ mod tests {
         let member = |name: &str, matched| MemberStatus {
             id: NodeId(matched),
             name: name.to_owned(),
-            role: "voter".to_owned(),
+            role: MemberKind::Voter,
             matched: Some(Index(matched)),
             last_contact_ms: Some(1_250),
             ..MemberStatus::default()
@@ -418,7 +411,7 @@ mod tests {
         let status = NodeStatus {
             cluster: CLUSTER.to_owned(),
             name: "n1".to_owned(),
-            state: "leader".to_owned(),
+            state: NodeState::Leader,
             term: Term(7),
             leader: Some(NodeId(1)),
             first: Index(11),
@@ -429,6 +422,7 @@ mod tests {
             started: "1970-01-01T00:01:00Z".to_owned(),
             authority_expires: Some("1970-01-01T00:02:00Z".to_owned()),
             version: "0.1.0".to_owned(),
+            standings: vec![(NodeId(0), raftctl_kv::api::MemberHealth::KeepsUp)],
             ..NodeStatus::default()
         };
         let mut answers = Tally::default();
@@ -436,14 +430,13 @@ mod tests {
             answers.add(word, count);
         }
         let syncs = Histogram { buckets: vec![(0.000_05, 3), (0.001, 4)], slower: 1, total_seconds: 0.25 };
-        let judgement = Some(Judgement::by_leader(&status, &NodeFacts::default(), &Known::default()));
+        let judgement = Some(Judgement::by_leader(&status, &Known::default()));
         let wall_ms = 86_400_500;
         let mut checks = CheckFacts::default();
         checks.files_passed_ms = Some(90_000);
         checks.repairs = 2;
         MetricsInput {
-            checks: Some(checks),
-            status,
+            status: NodeStatus { checks: Some(checks), ..status },
             wall_ms,
             judgement,
             problems: vec!["E0706"],

@@ -6,6 +6,8 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
+use raftctl_diagnostic::Code;
+
 use crate::{Level, Log};
 
 /// Time for which a line is not repeated.
@@ -30,12 +32,12 @@ impl RefusalLog {
     }
 
     /// The address has no port, because each retry comes from another one.
-    pub fn note(&self, code: &'static str, who: &str, address: Option<IpAddr>, because: &str) {
+    pub fn note(&self, code: Code, who: &str, address: Option<IpAddr>, because: &str) {
         let place = address.map(|address| format!(" at {}", address.to_canonical())).unwrap_or_default();
         let line = format!("rejected {who}{place}: {because}");
         let now = Instant::now();
         let mut periods = self.periods.lock().unwrap_or_else(PoisonError::into_inner);
-        let line = periods.entry(code).or_insert_with(|| Period::new(now)).admit(line, now);
+        let line = periods.entry(code.as_str()).or_insert_with(|| Period::new(now)).admit(line, now);
         drop(periods);
         if let Some(line) = line {
             self.log.problem(Level::Warn, code, &line);

@@ -2,7 +2,6 @@
 
 use raftctl_cluster::replacing::evidence::Caller;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_kv::api::ProblemKind;
 use raftctl_recovery::archives::{describe_folder, folders_in};
 use raftctl_recovery::keeping::Keeping;
 use raftctl_recovery::of_pod::describe_options;
@@ -29,11 +28,11 @@ impl ArchiveWatch {
         if session.status(own).is_none_or(|status| status.leader != Some(own)) {
             return Ok(());
         }
-        let facts = session.request(async |admin| admin.client().facts()).remove(&own).unwrap_or_default();
+        let facts = session.request(async |admin| admin.client().statuses()).remove(&own).unwrap_or_default();
         drop(session);
-        let of_kind = |kind| facts.problems.iter().find(|problem| problem.kind() == kind);
-        let replacement = of_kind(ProblemKind::ClusterReplaced);
-        let report = replacement.or(of_kind(ProblemKind::OtherArchive));
+        let of_kind = |kind| facts.problems.iter().find(|problem| problem.code == kind);
+        let replacement = of_kind(Code::ClusterReplaced);
+        let report = replacement.or(of_kind(Code::OtherArchive));
         if report.is_none() && pod.group.backup().to.is_none() {
             return Ok(());
         }

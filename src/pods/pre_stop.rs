@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use raftctl_admin::WitnessCheck;
 use raftctl_admin::permit::{self, PermitRequest, Purpose};
 use raftctl_client::Client;
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_cluster::process;
 use raftctl_diagnostic::{Code, Failure};
 
@@ -151,7 +151,7 @@ impl History {
     }
 }
 
-fn vote_of(report: &ClusterReport, name: &str) -> Vote {
+fn vote_of(report: &ClusterView, name: &str) -> Vote {
     let voters = &report.judgement.voters;
     let mut own = voters.iter().filter(|voter| voter.name == name).peekable();
     let is_growing = report.members.iter().any(|member| member.rising && member.reachable);

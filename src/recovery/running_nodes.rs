@@ -10,7 +10,7 @@ use raftctl_inspect::coverage::{Coverage, judge};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::moment::{EarlierState, NodeClock, Search, Target, check_node_clocks, find_state, written_at};
 use raftctl_inspect::stopped_nodes::Doubt;
-use raftctl_kv::api::{Answer, Consistency, NodeFacts, NodeState, NodeStatus, OldestState, Query, RequestBody};
+use raftctl_kv::api::{Answer, Consistency, NodeState, NodeStatus, OldestState, Query, RequestBody};
 use raftctl_raft::{Index, NodeId, Term};
 use raftctl_system::clock::wall_ms;
 use tokio::runtime::Runtime;
@@ -110,8 +110,8 @@ async fn candidates(client: &mut Client, is_pinned: bool) -> Vec<Candidate> {
         // All answers come from the node that the user has chosen.
         known.truncate(1);
     }
-    known.sort_by_key(|status| (status.node_state() != NodeState::Follower, std::cmp::Reverse(status.applied)));
-    let facts = client.facts();
+    known.sort_by_key(|status| (status.state != NodeState::Follower, std::cmp::Reverse(status.applied)));
+    let facts = client.statuses();
     let oldest = |id| facts.get(&id).and_then(|facts| facts.oldest_state);
     let candidate = |status: NodeStatus| {
         let leads = status.is_leader().then_some(status.term);
@@ -132,7 +132,7 @@ async fn candidates(client: &mut Client, is_pinned: bool) -> Vec<Candidate> {
 pub(crate) async fn clock_ahead_ms(client: &mut Client, node: NodeId) -> Option<i64> {
     let asked_ms = wall_ms();
     client.call(RequestBody::Status, Aim::Node(node), STATUS_TIMEOUT).await.ok()?;
-    let (answered_ms, clock_ms) = (wall_ms(), client.facts().get(&node)?.clock_ms?);
+    let (answered_ms, clock_ms) = (wall_ms(), client.statuses().get(&node)?.clock_ms?);
     clock_ms.checked_signed_diff(clock_ms.max(asked_ms).min(answered_ms))
 }
 
@@ -243,35 +243,34 @@ pub async fn choose_backup_node(client: &mut Client, timeout: Duration, tried: &
     let suitable = known.filter(|(id, status)| !tried.contains(id) && !status.disk_low);
     let is_sound = |id: &NodeId| !reports_any(client, *id, &[Code::StateDamaged, Code::StateUnverified]);
     suitable
-        .max_by_key(|(id, status)| (is_sound(id), status.node_state() == NodeState::Follower, status.applied))
+        .max_by_key(|(id, status)| (is_sound(id), status.state == NodeState::Follower, status.applied))
         .map(|(id, _)| id)
 }
 
 /// Whether the last status of a node had one of these problems.
 fn reports_any(client: &Client, id: NodeId, codes: &[Code]) -> bool {
-    let is_wanted = |code: &str| Code::parse(code).is_some_and(|code| codes.contains(&code));
-    client.facts().get(&id).is_some_and(|facts| facts.problems.iter().any(|problem| is_wanted(problem.code)))
+    client.statuses().get(&id).is_some_and(|status| status.problems.iter().any(|problem| codes.contains(&problem.code)))
 }
 
 /// The leader's last entry, if no voter has a good state, or if the cluster was replaced. That leader refuses reads, but
 /// its log has every acknowledged write. The client must have asked a node for its status before.
 pub async fn end_of_unreadable_log(client: &mut Client) -> Option<Index> {
-    let refuses = |(id, facts): (&NodeId, &NodeFacts)| {
+    let refuses = |(id, facts): (&NodeId, &NodeStatus)| {
         facts.checks.as_ref().is_some_and(|checks| checks.refuses_reads)
             || reports_any(client, *id, &[Code::ClusterReplaced])
     };
-    if !client.facts().iter().any(refuses) {
+    if !client.statuses().iter().any(refuses) {
         return None;
     }
     let statuses = client.status_of_all(&[], STATUS_TIMEOUT).await.into_iter().filter_map(|(_, status)| status.ok());
-    let leader = statuses.filter(|status| status.node_state() == NodeState::Leader).max_by_key(|status| status.term)?;
+    let leader = statuses.filter(|status| status.state == NodeState::Leader).max_by_key(|status| status.term)?;
     reports_any(client, leader.id, &[Code::StateUnverified, Code::ClusterReplaced]).then_some(leader.last)
 }
 
 /// Whether a node is repairing its state, or has done so since this time.
 pub async fn has_repair_since(client: &mut Client, since_ms: u64) -> bool {
     client.status_of_all(&[], STATUS_TIMEOUT).await;
-    let facts = client.facts();
+    let facts = client.statuses();
     let mut checks = facts.values().filter_map(|facts| facts.checks.as_ref());
     checks.any(|checks| checks.refuses_reads && !checks.needs_replacement || checks.last_repair_ms >= Some(since_ms))
 }

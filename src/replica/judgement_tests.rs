@@ -105,11 +105,11 @@ fn judge(world: &World) -> Option<Judgement> {
     }
     let status = |id: NodeId| {
         let replica = world.nodes[&id].replica.as_ref()?;
-        Some((NodeStatus { disk_low: replica.members().is_disk_low(), ..replica.status(now) }, replica.facts(now)))
+        Some(NodeStatus { disk_low: replica.members().is_disk_low(), ..replica.status(now) })
     };
-    world.nodes.keys().filter_map(|id| status(*id)).for_each(|(status, facts)| known.hear(&status, &facts));
-    let (status, facts) = status(NodeId(leader(world)?))?;
-    Some(Judgement::by_leader(&status, &facts, &known))
+    world.nodes.keys().filter_map(|id| status(*id)).for_each(|status| known.hear(&status));
+    let status = status(NodeId(leader(world)?))?;
+    Some(Judgement::by_leader(&status, &known))
 }
 
 /// Every choice of `count` of these.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::{Answer, Consistency, Refused, RequestBody};
 use raftctl_kv::codec::contacts::{Contact, ProgramReport};
 use raftctl_kv::codec::entry::{append_session, encode_store_request, unpack_response};
@@ -376,7 +377,13 @@ fn a_node_that_keeps_its_log_for_a_program_that_it_does_not_run_says_so() {
     programs.world.kill(without);
     programs.world.start(without);
     let codes = |programs: &mut Programs| {
-        programs.world.replica(without).program_problems().iter().map(|problem| problem.code).collect::<Vec<_>>()
+        programs
+            .world
+            .replica(without)
+            .program_problems()
+            .iter()
+            .map(|problem| problem.code.as_str())
+            .collect::<Vec<_>>()
     };
     assert!(codes(&mut programs).is_empty());
     assert_eq!(programs.ask(leader, "a"), done("1"));
@@ -674,7 +681,7 @@ fn copies_that_all_answer_differently_are_reported_and_continue() {
     assert!((1..=3).all(|id| !programs.has_seen(id, |event| matches!(event, Event::ProgramCopyExcluded { .. }))));
     assert!(programs.ask(leader, "b").is_some());
     let problems = programs.world.replica(leader).program_problems();
-    assert!(problems.iter().any(|problem| problem.code == "E0734"), "{problems:?}");
+    assert!(problems.iter().any(|problem| problem.code == Code::CopiesDiffer), "{problems:?}");
 }
 
 /// R139
@@ -718,7 +725,7 @@ fn after_a_call_that_all_copies_answer_differently_a_wrong_copy_is_still_found()
         programs.pass(Duration::from_secs(pause));
         assert!((1..=3).all(|id| !programs.has_seen(id, is_excluded)));
         let problems = programs.world.replica(leader).program_problems();
-        assert!(problems.iter().any(|problem| problem.code == "E0734"), "{problems:?}");
+        assert!(problems.iter().any(|problem| problem.code == Code::CopiesDiffer), "{problems:?}");
 
         programs.copies.get_mut(&follower).expect("each node has one").different_answers.insert(call, "0");
         programs.ask(leader, call);

@@ -4,7 +4,7 @@
 use core::time::Duration;
 
 use bytes::Bytes;
-use raftctl_kv::api::problems::SNAPSHOT_UNWRITTEN;
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::{Answer, Consistency, Refused, RequestBody};
 use raftctl_kv::codec::{PeerMessage, Settings};
 use raftctl_kv::state_machine::HistoryLimits;
@@ -215,7 +215,7 @@ fn a_snapshot_that_cannot_be_written_is_tried_again_after_as_many_new_entries() 
 fn a_snapshot_that_could_not_be_written_is_tried_again_without_new_entries() {
     let (mut world, leader) = led(Limits { snapshot_every_entries: 1_000, ..limits() });
     let has_problem = |world: &mut World| {
-        world.replica(leader).program_problems().iter().any(|problem| problem.code == SNAPSHOT_UNWRITTEN)
+        world.replica(leader).program_problems().iter().any(|problem| problem.code == Code::SnapshotUnwritten)
     };
     write(&mut world, leader, 5);
     world.node(leader).failing_job = Some(0);

@@ -2,31 +2,41 @@
 
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::problems::{Problem, Severity};
-use raftctl_kv::api::{MemberStatus, NodeFacts, NodeStatus, WitnessFacts};
+use raftctl_kv::api::{MemberKind, MemberStatus, NodeState, NodeStatus, WitnessFacts};
 use raftctl_kv::state_machine::StateMachine;
-use raftctl_raft::event::role_word;
 use raftctl_raft::quorum::halves;
-use raftctl_raft::{ClusterId, Core, Index, Member, Time};
+use raftctl_raft::{ClusterId, Core, Index, Member, Role, Time};
 
 use crate::members::Members;
 use crate::program::Program;
 use crate::snapshots::Snapshots;
 
-/// The status, with the fields that the core and the state machine know. All others have their defaults.
+/// The status, with the fields that a replica knows. All others have their defaults.
 pub(crate) fn status(
     now: Time,
     cluster: ClusterId,
     core: &Core,
     machine: &StateMachine,
     members: &Members,
+    program: &Program,
+    snapshots: &Snapshots,
 ) -> NodeStatus {
     let config = core.config();
     let is_learner = config.learners.contains(&core.id());
+    let mut problems = seen_problems(now, core, members, program, snapshots);
+    problems.extend(members.peers_memory_problem(now, core, machine));
     NodeStatus {
         cluster_id: cluster.to_string(),
         name: config.member(core.id()).map(|member| member.name.clone()).unwrap_or_default(),
         id: core.id(),
-        state: if core.is_recovering() { "recovering" } else { role_word(core.role(), is_learner) }.to_owned(),
+        state: match core.role() {
+            _ if core.is_recovering() => NodeState::Recovering,
+            Role::Leader => NodeState::Leader,
+            Role::Candidate => NodeState::Candidate,
+            Role::PreCandidate => NodeState::PreCandidate,
+            Role::Follower if is_learner => NodeState::Learner,
+            Role::Follower => NodeState::Follower,
+        },
         term: core.term(),
         leader: core.recent_leader(now),
         durable: core.durable(),
@@ -46,33 +56,17 @@ pub(crate) fn status(
         entry_version: config.entry_version,
         joint: config.is_joint(),
         election_timeout_ms: u64::try_from(members.settings().election_timeout.as_millis()).unwrap_or(u64::MAX),
+        problems,
+        voter_sets: halves(config).cloned().collect(),
+        standings: members.standings(now, core),
+        settings: Some((members.settings().clone(), core.config_id())),
+        etcd_auth: machine.needed_users().is_some(),
+        program: program.facts(),
+        witness: witness_facts(core),
         ..NodeStatus::default()
     }
 }
 
-/// The facts that the node sends with its status.
-pub(crate) fn facts(
-    now: Time,
-    core: &Core,
-    machine: &StateMachine,
-    members: &Members,
-    program: &Program,
-    snapshots: &Snapshots,
-) -> NodeFacts {
-    let config = core.config();
-    let mut facts = NodeFacts::default();
-    facts.problems = seen_problems(now, core, members, program, snapshots);
-    facts.problems.extend(members.peers_memory_problem(now, core, machine));
-    facts.voter_sets = halves(config).cloned().collect();
-    facts.standings = members.standings(now, core);
-    facts.settings = Some((members.settings().clone(), core.config_id()));
-    facts.etcd_auth = machine.needed_users().is_some();
-    facts.program = program.facts();
-    facts.witness = witness_facts(core);
-    facts
-}
-
-/// The node adds what it has seen in the witness.
 fn witness_facts(core: &Core) -> Option<WitnessFacts> {
     let mut facts = WitnessFacts::default();
     core.config().witness()?.clone_into(&mut facts.address);
@@ -92,19 +86,19 @@ fn seen_problems(now: Time, core: &Core, members: &Members, program: &Program, s
         let message = format!("{name} has lost acknowledged entries; they are being sent again");
         let fix = "wait until it has them; then check its disk: it may report syncs that it has not performed, \
             or an old image of it may have been restored";
-        Some(Problem::new(Code::EntriesLost.as_str(), Severity::Warning, Some(name), message, fix))
+        Some(Problem::new(Code::EntriesLost, Severity::Warning, Some(name), message, fix))
     }));
     problems
 }
 
 fn member_status(now: Time, member: &Member, core: &Core) -> MemberStatus {
-    let role = if core.config().is_voter(member.id) { "voter" } else { "learner" };
+    let role = if core.config().is_voter(member.id) { MemberKind::Voter } else { MemberKind::Learner };
     let peer = if core.is_leader() { core.peers().find(|peer| peer.id == member.id) } else { None };
     let mut status = MemberStatus {
         id: member.id,
         name: member.name.clone(),
         address: member.address.clone(),
-        role: role.to_owned(),
+        role,
         matched: peer.as_ref().map(|peer| peer.matched),
         last_contact_ms: None,
         rising: core.config().promotion_of(member.id).is_some(),

@@ -313,7 +313,22 @@ impl Replica {
                 Err(refusal) => answers.refuse(client, id, answers::refused(self.core.config(), refusal)),
             },
             RequestBody::Administer(what) => self.take_administration(now, wall_ms, client, id, what),
-            RequestBody::Metrics | RequestBody::Cut { .. } | RequestBody::Heal { .. } => {
+            RequestBody::Metrics
+            | RequestBody::Cut { .. }
+            | RequestBody::Heal { .. }
+            | RequestBody::Query(_)
+            | RequestBody::ChangeSettings(_)
+            | RequestBody::SetWitness(_)
+            | RequestBody::CheckWitness
+            | RequestBody::ProbeWitness { .. }
+            | RequestBody::Story(_)
+            | RequestBody::InjectFaults(_)
+            | RequestBody::ReadClientFaults
+            | RequestBody::ReadFile(_)
+            | RequestBody::ListClients
+            | RequestBody::ShareClients(_)
+            | RequestBody::Declare(_)
+            | RequestBody::Keep(_) => {
                 let because = "only the process of a node can do that".to_owned();
                 answers.refuse(client, id, Refused::Invalid { because });
             }

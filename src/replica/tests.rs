@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use raftctl_kv::api::{
-    Administration, Answer, Consistency, Hint, KEY_SIZE_MAX, Keys, MemberChange, Query, Refused, RequestBody,
+    Administration, Answer, Consistency, Hint, KEY_SIZE_MAX, Keys, MemberChange, NodeState, Query, Refused, RequestBody,
 };
 use raftctl_kv::codec::{Kind, PeerMessage, RecordHeader, Recovered, Settings, append_record};
 use raftctl_kv::state_machine::{Command, Current, Expect, Operation, Outcome};
@@ -671,7 +671,7 @@ fn a_status_says_what_the_node_knows() {
     let request = world.ask(leader, RequestBody::Status);
     world.settle();
     let Some(Answer::Status(status)) = world.answer(leader, request) else { panic!("a status was expected") };
-    assert_eq!((status.state.as_str(), status.leader), ("leader", Some(NodeId(leader))));
+    assert_eq!((status.state, status.leader), (NodeState::Leader, Some(NodeId(leader))));
     assert_eq!((status.last, status.commit, status.applied, status.durable), (Index(3), Index(3), Index(3), Index(3)));
     assert!(status.quorum_contact);
     assert_eq!((status.name.clone(), status.config_index), (format!("n{leader}"), Index(1)));

@@ -1,7 +1,6 @@
 //! Sends the requests for which there is a node, and prepares each attempt.
 
-use raftctl_kv::api::RequestBody;
-use raftctl_kv::codec::client::{WireAsk, WireRequest};
+use raftctl_kv::api::{Request, RequestBody};
 use raftctl_raft::{NodeId, Time};
 
 use crate::order::{Path, Route};
@@ -21,7 +20,7 @@ impl<E: Environment> Router<E> {
             |id: &u64| self.slab.find(*id).is_some_and(|pending| matches!(pending.aim, Aim::Leader | Aim::Read));
         let needs_leader = self.order.has_woken() || self.unsent.iter().any(&mut is_for_leader);
         let leader = if needs_leader { self.leader_route(now) } else { None };
-        let mut batches: Vec<(NodeId, Vec<WireRequest>)> = Vec::new();
+        let mut batches: Vec<(NodeId, Vec<Request>)> = Vec::new();
         let mut queued = self.unsent.len();
         loop {
             let next = if queued > 0 { self.unsent.pop_front() } else { self.next_woken() };
@@ -47,7 +46,7 @@ impl<E: Environment> Router<E> {
     }
 
     /// Returns the request with its node. Otherwise the request has ended, waits for an earlier one, or is unsent again.
-    fn begin_attempt(&mut self, id: u64, leader: Option<NodeId>, now: Time) -> Option<(NodeId, WireRequest)> {
+    fn begin_attempt(&mut self, id: u64, leader: Option<NodeId>, now: Time) -> Option<(NodeId, Request)> {
         let pending = self.slab.find(id)?;
         let (place, numbered) = (pending.place, pending.numbered);
         if pending.is_withdrawn(self.order.withdrawn_from) {
@@ -69,12 +68,12 @@ impl<E: Environment> Router<E> {
         let pending = self.slab.find(id).expect("it was found just now");
         pending.sent_to = Some(node);
         let Some((place, route, after)) = ordered else {
-            return Some((node, WireRequest { id, ask: pending.ask.clone() }));
+            return Some((node, Request { id, ask: pending.ask.clone() }));
         };
         if let Some(order) = self.order.note_sent(place, route, after) {
             pending.set_order(order);
         }
-        Some((node, WireRequest { id, ask: pending.ask_to_see(self.order.revision_to_see(place)) }))
+        Some((node, Request { id, ask: pending.ask_to_see(self.order.revision_to_see(place)) }))
     }
 
     fn node_for(&mut self, id: u64, leader: Option<NodeId>, now: Time) -> Option<NodeId> {
@@ -112,7 +111,7 @@ impl<E: Environment> Router<E> {
     fn try_number(&mut self, id: u64, node: NodeId, now: Time) -> bool {
         let Some(session) = &mut self.session else { return true };
         let pending = self.slab.find(id).expect("it was found just now");
-        let WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) = &mut pending.ask else {
+        let (RequestBody::Write(command) | RequestBody::Traced(command)) = &mut pending.ask else {
             return true;
         };
         if let Some(numbered) = pending.numbered {

@@ -65,7 +65,7 @@ impl<E: Environment> Router<E> {
     /// Fails the requests that wait for a leader, if the node with this status waits for the other of two voters, and
     /// this client cannot use that one (R141). Writes whose outcome is open keep waiting for it.
     pub(crate) fn fail_without_owner(&mut self, status: &NodeStatus, now: Time) {
-        let witness = self.facts.get(&status.id).and_then(|facts| facts.witness.as_ref());
+        let witness = status.witness.as_ref();
         let owner = witness.filter(|witness| witness.is_waiting).and_then(|witness| witness.owner);
         let Some(owner) = status.members.iter().find(|member| Some(member.id) == owner) else { return };
         let (limit, wait_max) = match self.members.get(owner.id) {

@@ -35,9 +35,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use raftctl_kv::api::{
-    Answer, ChangeProblem, DialError, Hint, MemberStatus, NodeFacts, NodeStatus, Refused, Response, Unavailability,
+    Answer, ChangeProblem, DialError, Hint, MemberStatus, NodeStatus, Refused, Request, RequestBody, Response,
+    Unavailability,
 };
-use raftctl_kv::codec::client::{STATUS_REQUEST_BIT, WireAsk, WireRequest, WireResponse};
+use raftctl_kv::codec::client::STATUS_REQUEST_BIT;
 use raftctl_kv::state_machine::SessionId;
 use raftctl_raft::{ClusterId, Index, NodeId, Term, Time};
 
@@ -107,7 +108,7 @@ pub trait Environment {
     fn open(&mut self, endpoint: &Endpoint, generation: u64, timeout: Duration) -> Self::Link;
 
     /// Sends requests in order. If the connection is gone already, the event that reports the loss is on its way.
-    fn send(&mut self, link: &Self::Link, requests: Vec<WireRequest>);
+    fn send(&mut self, link: &Self::Link, requests: Vec<Request>);
 
     fn random(&mut self) -> u128;
 
@@ -145,7 +146,7 @@ pub enum LinkChange {
         /// Whether the member checks the `WriteOrder` of writes.
         checks_order: bool,
     },
-    Responses(Vec<WireResponse>),
+    Responses(Vec<Response>),
     DialFailed(Arc<DialError>),
     Lost(String),
     /// The member has closed the link because it was not used, and has read none of the open requests.
@@ -157,8 +158,8 @@ pub enum LinkChange {
 pub struct Router<E: Environment> {
     environment: E,
     members: Members<E::Link>,
-    /// The facts that came with the newest status of each node; empty for nodes that are too old to send any.
-    facts: BTreeMap<NodeId, NodeFacts>,
+    /// The newest status of each node.
+    statuses: BTreeMap<NodeId, NodeStatus>,
     pinned: Option<NodeId>,
     /// The node for requests that any node may answer, and until when.
     preferred: Option<(NodeId, Time)>,
@@ -196,7 +197,7 @@ impl<E: Environment> Router<E> {
         Router {
             environment,
             members: Members::new(endpoints, now),
-            facts: BTreeMap::new(),
+            statuses: BTreeMap::new(),
             pinned,
             preferred: None,
             members_requested: now,
@@ -231,8 +232,8 @@ impl<E: Environment> Router<E> {
         self.members.iter().map(|(_, member)| member.endpoint.clone()).collect()
     }
 
-    pub fn facts(&self) -> &BTreeMap<NodeId, NodeFacts> {
-        &self.facts
+    pub fn statuses(&self) -> &BTreeMap<NodeId, NodeStatus> {
+        &self.statuses
     }
 
     pub fn learn(&mut self, endpoint: &Endpoint, now: Time) {
@@ -308,7 +309,7 @@ impl<E: Environment> Router<E> {
         }
     }
 
-    pub fn submit(&mut self, token: u64, ask: WireAsk, aim: Aim, deadline: Time, now: Time) {
+    pub fn submit(&mut self, token: u64, ask: RequestBody, aim: Aim, deadline: Time, now: Time) {
         self.submit_in_order(token, ask, None, aim, deadline, now);
     }
 
@@ -317,7 +318,7 @@ impl<E: Environment> Router<E> {
     pub fn submit_in_order(
         &mut self,
         token: u64,
-        ask: WireAsk,
+        ask: RequestBody,
         footprint: Option<Footprint>,
         aim: Aim,
         deadline: Time,
@@ -457,7 +458,7 @@ impl<E: Environment> Router<E> {
         self.close_spare_links(now);
     }
 
-    fn send(&mut self, node: NodeId, batch: Vec<WireRequest>, now: Time) {
+    fn send(&mut self, node: NodeId, batch: Vec<Request>, now: Time) {
         let member = self.members.get_mut(node).expect("requests are routed to members");
         let owed = batch.iter().filter(|request| !is_long_poll(request.id)).count();
         member.note_sent(owed, batch.len() - owed, now);
@@ -533,14 +534,12 @@ impl<E: Environment> Router<E> {
         member.link = Some(NumberedLink { generation: self.generation, link });
     }
 
-    fn on_response(&mut self, node: NodeId, mut response: WireResponse, now: Time) {
-        let facts = response.facts.take();
-        let response = Response::from(response);
-        if matches!(response.answer, Answer::Status(_)) {
-            if let Some((member, facts)) = self.members.get_mut(node).zip(facts.as_ref()) {
-                member.clients = facts.clients;
+    fn on_response(&mut self, node: NodeId, response: Response, now: Time) {
+        if let Answer::Status(status) = &response.answer {
+            if let Some(member) = self.members.get_mut(node) {
+                member.clients = status.clients;
             }
-            self.facts.insert(node, facts.map(|facts| *facts).unwrap_or_default());
+            self.statuses.insert(node, NodeStatus::clone(status));
         }
         if response.id & STATUS_REQUEST_BIT != 0 {
             if let Some(member) = self.members.get_mut(node) {
@@ -634,7 +633,7 @@ impl<E: Environment> Router<E> {
             Refused::Denied { because } => self.finish(id, Err(ClientError::Forbidden { because })),
             // A change of settings is not repeated here: its caller reads the settings again first.
             Refused::Unchanged { problem: ChangeProblem::NotNow, because }
-                if self.slab.find(id).is_some_and(|pending| !matches!(pending.ask, WireAsk::ChangeSettings(_))) =>
+                if self.slab.find(id).is_some_and(|pending| !matches!(pending.ask, RequestBody::ChangeSettings(_))) =>
             {
                 self.rest(node, now);
                 self.retry(id, Cause::Refused { node: name, because });
@@ -800,7 +799,7 @@ mod tests {
     #[derive(Default)]
     struct Scripted {
         opened: Vec<(NodeId, u64)>,
-        sent: Vec<(NodeId, WireRequest)>,
+        sent: Vec<(NodeId, Request)>,
         random: u128,
         searches: usize,
     }
@@ -813,7 +812,7 @@ mod tests {
             endpoint.id
         }
 
-        fn send(&mut self, link: &NodeId, requests: Vec<WireRequest>) {
+        fn send(&mut self, link: &NodeId, requests: Vec<Request>) {
             self.sent.extend(requests.into_iter().map(|request| (*link, request)));
         }
 
@@ -836,7 +835,7 @@ mod tests {
         /// Whether other nodes answer in their place.
         are_replaced: bool,
         /// Requests of callers that were sent, and the member that got each.
-        sent: Vec<(u64, WireRequest)>,
+        sent: Vec<(u64, Request)>,
         /// The client's own status requests that are not answered yet: the member and the request id.
         status_requests: Vec<(u64, u64)>,
         next_token: u64,
@@ -880,7 +879,7 @@ mod tests {
         /// The oldest request that was sent, which is a write of a session: its node, its id, and its number.
         fn sent_write(&mut self) -> (u64, u64, SessionTag) {
             let (node, request) = self.sent.remove(0);
-            let WireAsk::Plain(RequestBody::Write(bytes)) = &request.ask else { panic!("{request:?} is no write") };
+            let RequestBody::Write(bytes) = &request.ask else { panic!("{request:?} is no write") };
             let write = decode_write(bytes).expect("the client has sent a write");
             assert!(matches!(write.update, UpdateRef::Command(command) if command.key == b"k"));
             (node, request.id, write.session.expect("it has a session"))
@@ -901,7 +900,7 @@ mod tests {
         fn submit(&mut self, ask: RequestBody, timeout: Duration) -> u64 {
             self.next_token += 1;
             let (token, aim) = (self.next_token, Aim::of(&ask));
-            self.router.submit(token, WireAsk::Plain(ask), aim, self.now + timeout, self.now);
+            self.router.submit(token, ask, aim, self.now + timeout, self.now);
             self.settle();
             token
         }
@@ -1109,7 +1108,7 @@ mod tests {
         world.pass(20);
         world.report_leader(2, 3);
         let (node, request) = world.sent.remove(0);
-        assert!(node == 2 && world.sent.is_empty() && matches!(request.ask, WireAsk::Plain(RequestBody::Read { .. })));
+        assert!(node == 2 && world.sent.is_empty() && matches!(request.ask, RequestBody::Read { .. }));
         world.respond(2, request.id, Answer::Value { item: None, at: Index(9) });
         assert!(matches!(&world.done()[..], [(token, Ok(_))] if *token == read));
     }
@@ -1167,7 +1166,7 @@ mod tests {
     #[test]
     fn a_query_is_a_read() {
         let mut world = World::with_session();
-        let (token, query) = (7, WireAsk::Query(Bytes::from_static(b"query")));
+        let (token, query) = (7, RequestBody::Query(Bytes::from_static(b"query")));
         world.router.submit(token, query.clone(), Aim::Read, world.now + Duration::from_secs(10), world.now);
         world.settle();
         assert_eq!(world.sent.remove(0).1.ask, query, "it has no number");
@@ -1235,11 +1234,8 @@ mod tests {
     #[test]
     fn a_leader_with_many_clients_is_suspected_later() {
         let mut world = World::led_by_n1();
-        let mut status =
-            WireResponse::from(Response { id: STATUS_REQUEST_BIT, answer: Answer::Status(Box::default()) });
-        let mut facts = NodeFacts::default();
-        facts.clients = 1_000;
-        status.facts = Some(Box::new(facts));
+        let answer = Answer::Status(Box::new(NodeStatus { clients: 1_000, ..NodeStatus::default() }));
+        let status = Response { id: STATUS_REQUEST_BIT, answer };
         world.notify(1, world.generation(1), LinkChange::Responses(vec![status]));
         world.write();
         world.pass(600);
@@ -1390,15 +1386,14 @@ mod tests {
             world.pass(10);
             world.report_leader(3, 2);
         }
-        let asks: Vec<bool> =
-            world.sent.iter().map(|(_, one)| matches!(one.ask, WireAsk::Plain(RequestBody::Read { .. }))).collect();
+        let asks: Vec<bool> = world.sent.iter().map(|(_, one)| matches!(one.ask, RequestBody::Read { .. })).collect();
         assert_eq!(asks, [true], "the write still waits for its leader");
     }
 
     #[test]
     fn a_request_fails_at_once_if_no_member_trusts_this_client() {
         let mut world = World::new(None);
-        let write = WireAsk::Plain(RequestBody::Write(Bytes::new()));
+        let write = RequestBody::Write(Bytes::new());
         world.router.submit(1, write, Aim::Leader, world.now + Duration::from_secs(10), world.now);
         world.router.dispatch(world.now);
         for node in 1..=3 {
@@ -1632,7 +1627,7 @@ mod tests {
 
         world.report_leader(1, 1);
         let (_, read) = world.sent.remove(0);
-        assert!(matches!(read.ask, WireAsk::Plain(RequestBody::Read { .. })) && world.sent.is_empty());
+        assert!(matches!(read.ask, RequestBody::Read { .. }) && world.sent.is_empty());
         world.write();
         assert_ne!(world.sent_write().2.session, old_session.session);
     }

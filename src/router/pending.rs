@@ -3,7 +3,7 @@
 
 use raftctl_kv::api::{Consistency, RequestBody, WriteOrder};
 use raftctl_kv::codec::client::policy::Effect;
-use raftctl_kv::codec::client::{WireAsk, decode_query, encode_query};
+use raftctl_kv::codec::client::{decode_query, encode_query};
 use raftctl_kv::codec::entry::append_order;
 use raftctl_raft::{Index, NodeId, Time};
 
@@ -36,7 +36,7 @@ pub enum Aim {
 
 pub(crate) struct Pending<T> {
     pub token: T,
-    pub ask: WireAsk,
+    pub ask: RequestBody,
     pub aim: Aim,
     pub submitted: Time,
     pub deadline: Time,
@@ -65,14 +65,14 @@ impl<T> Pending<T> {
     /// Takes a write out of its session, so that it can get a number in another one.
     pub fn forget_number(&mut self) {
         if let Some(numbered) = self.numbered.take()
-            && let WireAsk::Plain(RequestBody::Write(bytes) | RequestBody::Traced(bytes)) = &mut self.ask
+            && let RequestBody::Write(bytes) | RequestBody::Traced(bytes) = &mut self.ask
         {
             bytes.truncate(numbered.command_bytes);
         }
     }
 
     pub fn set_order(&mut self, order: WriteOrder) {
-        if let WireAsk::Plain(RequestBody::Write(bytes) | RequestBody::Traced(bytes)) = &mut self.ask {
+        if let RequestBody::Write(bytes) | RequestBody::Traced(bytes) = &mut self.ask {
             self.bytes_before_order = Some(bytes.len());
             *bytes = extended(std::mem::take(bytes), |out| append_order(&order, out));
         }
@@ -80,19 +80,19 @@ impl<T> Pending<T> {
 
     pub fn remove_order(&mut self) {
         if let Some(length) = self.bytes_before_order.take()
-            && let WireAsk::Plain(RequestBody::Write(bytes) | RequestBody::Traced(bytes)) = &mut self.ask
+            && let RequestBody::Write(bytes) | RequestBody::Traced(bytes) = &mut self.ask
         {
             bytes.truncate(length);
         }
     }
 
     /// The request for the next attempt. A read sees at least `revision`.
-    pub fn ask_to_see(&self, revision: Option<Index>) -> WireAsk {
+    pub fn ask_to_see(&self, revision: Option<Index>) -> RequestBody {
         let mut ask = self.ask.clone();
         match (&mut ask, revision) {
-            (WireAsk::Plain(RequestBody::Read { at_least, .. }), Some(revision)) => *at_least = revision.max(*at_least),
+            (RequestBody::Read { at_least, .. }, Some(revision)) => *at_least = revision.max(*at_least),
             // The node reports a query that cannot be decoded.
-            (WireAsk::Query(query), Some(revision)) => {
+            (RequestBody::Query(query), Some(revision)) => {
                 if let Ok(mut question) = decode_query(query) {
                     question.at_least = revision.max(question.at_least);
                     *query = encode_query(&question);
@@ -113,13 +113,13 @@ impl<T> Pending<T> {
 
     /// Whether the answer may take long in normal operation.
     pub fn is_long_poll(&self) -> bool {
-        matches!(self.ask, WireAsk::Plain(RequestBody::Watch { .. }))
+        matches!(self.ask, RequestBody::Watch { .. })
     }
 
     /// Whether it requests a snapshot of one node. The client does not wait until that node has what it lacks, such as
     /// room on its disk, or a program that can save its state.
     pub fn wants_snapshot_of_one(&self) -> bool {
-        matches!((&self.ask, self.aim), (WireAsk::Plain(RequestBody::Snapshot { .. }), Aim::Node(_) | Aim::Leader))
+        matches!((&self.ask, self.aim), (RequestBody::Snapshot { .. }, Aim::Node(_) | Aim::Leader))
     }
 
     /// Whether it cannot be answered without a leader. A client that uses only one node learns that from a refusal,
@@ -157,6 +157,11 @@ impl Aim {
             | RequestBody::Traced(_)
             | RequestBody::Transfer { .. }
             | RequestBody::Administer(_)
+            | RequestBody::Query(_)
+            | RequestBody::ChangeSettings(_)
+            | RequestBody::SetWitness(_)
+            | RequestBody::Declare(_)
+            | RequestBody::Keep(_)
             | RequestBody::Read { consistency: Consistency::Lease, .. } => Aim::Leader,
             RequestBody::Read { consistency: Consistency::Linearizable, .. } => Aim::Read,
             RequestBody::Read { consistency: Consistency::Stale, .. }
@@ -166,7 +171,15 @@ impl Aim {
             | RequestBody::Snapshot { .. }
             | RequestBody::SnapshotPart { .. }
             | RequestBody::Cut { .. }
-            | RequestBody::Heal { .. } => Aim::Anyone,
+            | RequestBody::Heal { .. }
+            | RequestBody::CheckWitness
+            | RequestBody::ProbeWitness { .. }
+            | RequestBody::Story(_)
+            | RequestBody::InjectFaults(_)
+            | RequestBody::ReadClientFaults
+            | RequestBody::ReadFile(_)
+            | RequestBody::ListClients
+            | RequestBody::ShareClients(_) => Aim::Anyone,
         }
     }
 }

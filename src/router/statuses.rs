@@ -2,8 +2,8 @@
 
 use core::time::Duration;
 
-use raftctl_kv::api::{MemberStatus, NodeStatus, RequestBody};
-use raftctl_kv::codec::client::{STATUS_REQUEST_BIT, WireAsk, WireRequest};
+use raftctl_kv::api::{MemberStatus, NodeStatus, Request, RequestBody};
+use raftctl_kv::codec::client::STATUS_REQUEST_BIT;
 use raftctl_raft::{NodeId, Time};
 
 use crate::{Aim, Cause, Endpoint, Environment, MEMBERS_REQUEST_EVERY, MEMBERS_REQUEST_IDLE_EVERY, Router};
@@ -42,7 +42,7 @@ impl<E: Environment> Router<E> {
         let Some(member) = self.members.get_mut(node) else { return };
         if member.is_up && member.status_requested.is_none() {
             member.status_requested = Some(now);
-            let request = WireRequest { id: STATUS_REQUEST_BIT | node.0, ask: WireAsk::Plain(RequestBody::Status) };
+            let request = Request { id: STATUS_REQUEST_BIT | node.0, ask: RequestBody::Status };
             self.send(node, vec![request], now);
         }
     }

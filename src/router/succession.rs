@@ -1,7 +1,6 @@
 //! Moves a client to the cluster that has replaced its own. Ids, terms and sessions of the old one mean nothing there.
 
 use raftctl_kv::api::RequestBody;
-use raftctl_kv::codec::client::WireAsk;
 use raftctl_raft::{ClusterId, Index, Term, Time};
 
 use crate::members::Members;
@@ -20,7 +19,7 @@ impl<E: Environment> Router<E> {
         }
         self.session = self.session.as_ref().map(|session| session.next(self.environment.random()));
         self.members = Members::new(vec![endpoint], now);
-        self.facts.clear();
+        self.statuses.clear();
         self.order.forget_revisions();
         self.pinned = pinned;
         self.has_lost_link = pinned.is_none();
@@ -38,7 +37,7 @@ impl<E: Environment> Router<E> {
         if pending.is_uncertain() {
             return self.finish(id, Err(ClientError::Unknown(Cause::ConnectionLost { node, because })));
         }
-        let is_write = matches!(pending.ask, WireAsk::Plain(RequestBody::Write(_) | RequestBody::Traced(_)));
+        let is_write = matches!(pending.ask, RequestBody::Write(_) | RequestBody::Traced(_));
         let names_member = matches!(pending.aim, Aim::Node(_)) && pinned.is_none();
         if names_member || pending.is_change() && !is_write {
             return self.finish(id, Err(ClientError::Unavailable(Cause::Refused { node, because })));

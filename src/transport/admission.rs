@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use quinn::ConnectionError;
-use raftctl_kv::codec::frame::{ConnectionKind, Hello, PROTOCOL_VERSION};
+use raftctl_kv::codec::frame::ConnectionKind;
 use raftctl_memory::{Class, connection_bytes};
 use raftctl_raft::{NodeId, Registration, StorageId};
 use tokio::sync::OwnedSemaphorePermit;
@@ -17,7 +17,7 @@ use crate::carrier::{Carrier, Secured};
 use crate::close::{CloseCode, REMOVED, close};
 use crate::courier::Courier;
 use crate::endpoint::{CLIENT_ALPN, RELAY_ALPN};
-use crate::greeting::hello_to;
+use crate::greeting::{check_version, hello_to};
 use crate::identity::{CertificateError, CertificateFacts, ClientRole, Subject};
 use crate::isolation::{ClientLink, LinkStream, name_link, silence_if_isolated};
 use crate::peer::handshake_refusal;
@@ -46,7 +46,6 @@ pub(crate) struct Client {
     pub(crate) connection: Carrier,
     pub(crate) address: SocketAddr,
     pub(crate) facts: CertificateFacts,
-    pub(crate) messages: u8,
     pub(crate) speaks: u16,
     pub(crate) send: StreamWriter,
     pub(crate) reader: StreamReader,
@@ -175,29 +174,14 @@ async fn greet(
         Some(_) => Refusal::unreported(),
         None => Refusal::new(error.to_string()),
     })?;
-    if hello.version != PROTOCOL_VERSION {
-        return Err(Refusal::new(format!(
-            "the client speaks protocol {}, this node {PROTOCOL_VERSION}",
-            hello.version
-        )));
-    }
+    check_version(&hello).map_err(|because| Refusal::new(format!("the client {because}")))?;
     if hello.cluster != shared.cluster || hello.kind != ConnectionKind::Client {
         return Err(Refusal::new(format!("the client expects cluster {}", hello.cluster)));
     }
     if !send.send_hello(&hello_to(shared, StorageId::default(), Registration::default(), hello.kind)).await {
         return Err(Refusal::unreported());
     }
-    let (messages, speaks) = (hello.messages, spoken_by_client(&hello));
-    Ok(Client { connection: connection.clone(), address, facts, messages, speaks, send, reader, room })
-}
-
-/// Newest version of log entries that a client's program understands. Those of the first three releases do not say it.
-fn spoken_by_client(hello: &Hello) -> u16 {
-    match (hello.speaks, hello.messages) {
-        (0, 0) => 6,
-        (0, _) => 10,
-        (speaks, _) => speaks,
-    }
+    Ok(Client { connection: connection.clone(), address, facts, speaks: hello.speaks, send, reader, room })
 }
 
 /// Why a connection is closed after its handshake.

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use quinn::ConnectionError;
-use raftctl_kv::api::{ConnectionLost, Response};
-use raftctl_kv::codec::client::{WireRequest, WireResponse, encode_request, split_response};
+use raftctl_kv::api::{ConnectionLost, Request, Response};
+use raftctl_kv::codec::client::{encode_request, split_response};
 use raftctl_kv::codec::frame::{ConnectionKind, Hello, MESSAGES_VERSION, MESSAGES_VERSION_OF_ORDER, PROTOCOL_VERSION};
 use raftctl_raft::{ClusterId, ENTRY_VERSION_NEWEST, Lineage, NodeId, Registration, StorageId};
 use tokio::task::AbortHandle;
@@ -16,6 +16,7 @@ use tokio::time::{Instant, Sleep, sleep, timeout};
 use crate::carrier::Carrier;
 use crate::close::{CLOSE_REASON_WAIT, CloseCode, EndReason, says_busy};
 use crate::endpoint::IDLE_MIN;
+use crate::greeting::check_version;
 use crate::outbox::Outbox;
 use crate::stream::{GreetError, StreamReader};
 use crate::tls::TlsConnection;
@@ -49,6 +50,7 @@ pub(crate) async fn greet(
         GreetError::EndReason => None,
         error => Some(error.to_string()),
     })?;
+    check_version(&hello).map_err(|because| Some(format!("the node {because}")))?;
     if hello.node != node {
         return Err(Some(format!("the certificate is of {}, the hello of {}", node.numbered(), hello.node.numbered())));
     }
@@ -131,14 +133,14 @@ impl ClientConnection {
     /// Queues requests and never waits. Requests that are sent while an earlier batch is being written join the next
     /// one. The caller bounds the queue by the number of requests it keeps in flight. After an error none of these were
     /// sent.
-    pub fn send(&self, requests: impl IntoIterator<Item: Into<WireRequest>>) -> Result<(), ConnectionLost> {
+    pub fn send(&self, requests: impl IntoIterator<Item = Request>) -> Result<(), ConnectionLost> {
         if let Some(lost) = self.close_reason() {
             return Err(lost);
         }
         self.outbox.put(|out| {
             out.put(|out| {
                 for request in requests {
-                    encode_request(request, self.messages, out);
+                    encode_request(request, out);
                     self.requests.fetch_add(1, Ordering::Relaxed);
                 }
             });
@@ -164,12 +166,6 @@ impl ClientConnection {
 
     /// The next responses, at least one. Cancel safe. After an error there will be no more.
     pub async fn responses(&mut self) -> Result<Vec<Response>, ConnectionLost> {
-        Ok(self.wire_responses().await?.into_iter().map(Response::from).collect())
-    }
-
-    /// As `responses`, with responses for which `Answer` has no variant, and with the facts that nodes add to their
-    /// statuses.
-    pub async fn wire_responses(&mut self) -> Result<Vec<WireResponse>, ConnectionLost> {
         loop {
             let mut batch = Vec::new();
             loop {

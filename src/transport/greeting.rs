@@ -1,6 +1,7 @@
 //! The hello between two nodes: what a node says of itself, and whether it accepts what the other one says.
 
-use raftctl_kv::codec::frame::{ConnectionKind, Hello, MESSAGES_VERSION, PROTOCOL_VERSION};
+use raftctl_kv::codec::frame::{ConnectionKind, Hello, MESSAGES_VERSION, MESSAGES_VERSION_MIN, PROTOCOL_VERSION};
+use raftctl_kv::codec::previous_release::VERSION;
 use raftctl_raft::{NodeId, Registration, StorageId};
 use tokio::sync::watch;
 
@@ -25,14 +26,26 @@ pub(crate) fn hello_to(shared: &Shared, expected: StorageId, registered: Registr
     }
 }
 
+/// Checks that the sender of a hello runs a release that works with this one. The error follows the sender's name.
+pub(crate) fn check_version(hello: &Hello) -> Result<(), String> {
+    if hello.version != PROTOCOL_VERSION {
+        return Err(format!("speaks protocol {}, and this side {PROTOCOL_VERSION}", hello.version));
+    }
+    if hello.messages < MESSAGES_VERSION_MIN {
+        let own = env!("CARGO_PKG_VERSION");
+        return Err(format!(
+            "runs a raftctl older than {VERSION}, which does not work with {own}; upgrade it to {VERSION} first"
+        ));
+    }
+    Ok(())
+}
+
 /// Checks the hello of `peer`; the error is the reason in words. `storage`: the data directory that the configuration
 /// assigns to it, zero when it names none. If the hello names the start of the directory, `PeerSlot::objection` checks
 /// that start later.
 pub(crate) fn judge_hello(shared: &Shared, peer: NodeId, storage: StorageId, hello: &Hello) -> Result<(), String> {
     let name = || shared.roster().get(peer).map_or_else(|| peer.numbered(), |slot| slot.name());
-    if hello.version != PROTOCOL_VERSION {
-        return Err(format!("{} speaks protocol {}, this node {PROTOCOL_VERSION}", name(), hello.version));
-    }
+    check_version(hello).map_err(|because| format!("{} {because}", name()))?;
     if hello.cluster != shared.cluster {
         return Err(format!("{} belongs to cluster {}, this node to {}", name(), hello.cluster, shared.cluster));
     }
@@ -61,10 +74,9 @@ pub(crate) fn judge_hello(shared: &Shared, peer: NodeId, storage: StorageId, hel
     Ok(())
 }
 
-/// Whether the sender understands a log with entries of this version. Those of the first version do not say what they
-/// understand.
+/// Whether the sender understands a log with entries of this version.
 fn understands(hello: &Hello, entry_version: u16) -> bool {
-    hello.speaks.max(1) >= entry_version
+    hello.speaks >= entry_version
 }
 
 /// Returns when the log may have entries that the sender does not understand; with their version.
@@ -78,7 +90,7 @@ pub(crate) async fn outgrown(hello: &Hello, entry_version: &mut watch::Receiver<
 
 /// The reason in words for users of both nodes.
 pub(crate) fn too_old(name: &str, hello: &Hello, entry_version: u16) -> String {
-    let speaks = hello.speaks.max(1);
+    let speaks = hello.speaks;
     format!(
         "{name} runs an older version of raftctl, which would misread the log: it understands entries up to version \
          {speaks}, and the log has version {entry_version}; start {name} with the newer raftctl"

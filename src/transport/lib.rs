@@ -84,9 +84,8 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use quinn::VarInt;
-use raftctl_kv::api::{ClientId, InjectedFaults, Traffic};
+use raftctl_kv::api::{ClientId, InjectedFaults, Request, Response, Traffic};
 use raftctl_kv::codec::PeerMessage;
-use raftctl_kv::codec::client::{WireRequest, WireResponse};
 use raftctl_kv::codec::contacts::ExitPort;
 use raftctl_raft::{ClusterId, Lineage, NodeId, Registration, StorageId};
 use tokio::sync::{Notify, Semaphore, mpsc, watch};
@@ -286,7 +285,7 @@ pub enum TransportEvent {
     /// All requests that one read found, in order.
     ClientRequests {
         client: ClientId,
-        requests: Vec<WireRequest>,
+        requests: Vec<Request>,
     },
     ClientClosed {
         client: ClientId,
@@ -329,7 +328,7 @@ pub struct Transport {
     /// Clients with answers that the next flush sends.
     dirty: Vec<Arc<ClientSlot>>,
     /// Answers for clients in this process.
-    to_local: Vec<(ClientId, WireResponse)>,
+    to_local: Vec<(ClientId, Response)>,
     offload: Offload,
     _answer_thread: ConnectionThreads,
     tcp_error: Option<io::Error>,
@@ -642,21 +641,21 @@ impl Transport {
     }
 
     /// Queues an answer; it leaves at the next `flush`. Dropped when the client is gone.
-    pub fn answer(&mut self, client: ClientId, response: impl Into<WireResponse>) {
+    pub fn answer(&mut self, client: ClientId, response: Response) {
         let clients = self.shared.clients.lock().expect("no holder of this lock panics");
         if let Some(slot) = clients.get(&client) {
-            let small = self.offload.offer(&self.shared, slot, response.into());
+            let small = self.offload.offer(&self.shared, slot, response);
             if small.is_some_and(|(response, grant)| slot.answer(&self.shared, response, grant)) {
                 self.dirty.push(slot.clone());
             }
         } else if self.shared.local_clients.has(client) {
-            self.to_local.push((client, response.into()));
+            self.to_local.push((client, response));
         }
     }
 
     /// Queues a response without a request. Only `close` may follow: a client counts the responses to learn which
     /// requests an unused connection has delivered.
-    pub fn announce(&mut self, client: ClientId, response: WireResponse) {
+    pub fn announce(&mut self, client: ClientId, response: Response) {
         if let Some(slot) = self.shared.clients.lock().expect("no holder of this lock panics").get(&client) {
             slot.expect_announcement();
         }

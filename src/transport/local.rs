@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
-use raftctl_kv::api::{Answer, ClientId, Refused, Response};
-use raftctl_kv::codec::client::{WireRequest, WireResponse, command_bytes, request_bytes_max};
+use raftctl_kv::api::{Answer, ClientId, Refused, Request, Response};
+use raftctl_kv::codec::client::{command_bytes, request_bytes_max};
 use raftctl_raft::NodeId;
 use tokio::sync::mpsc;
 
@@ -25,12 +25,12 @@ pub struct LocalNode {
 pub struct LocalConnection {
     shared: Weak<Shared>,
     client: ClientId,
-    answers: mpsc::UnboundedReceiver<Vec<WireResponse>>,
+    answers: mpsc::UnboundedReceiver<Vec<Response>>,
 }
 
 /// Where the answers to connected local clients go.
 #[derive(Default)]
-pub(crate) struct LocalClients(Mutex<BTreeMap<ClientId, mpsc::UnboundedSender<Vec<WireResponse>>>>);
+pub(crate) struct LocalClients(Mutex<BTreeMap<ClientId, mpsc::UnboundedSender<Vec<Response>>>>);
 
 impl LocalNode {
     pub(crate) fn new(shared: &Arc<Shared>) -> LocalNode {
@@ -62,12 +62,12 @@ impl LocalNode {
 
 impl LocalConnection {
     /// Passes requests to the node, and waits while the node is behind. The caller bounds their number.
-    pub async fn send(&self, mut requests: Vec<WireRequest>) {
+    pub async fn send(&self, mut requests: Vec<Request>) {
         let Some(shared) = self.shared.upgrade() else { return };
         let limit_bytes = shared.max_value_size.load(Ordering::Relaxed);
         let bytes_max = request_bytes_max(limit_bytes);
-        let size_of = |request: &WireRequest| command_bytes(request) as u64;
-        let refuse = |request: WireRequest| {
+        let size_of = |request: &Request| command_bytes(request) as u64;
+        let refuse = |request: Request| {
             let because = Refused::ValueTooLarge { size_bytes: size_of(&request), limit_bytes };
             (self.client, Response { id: request.id, answer: Answer::Refused(because) }.into())
         };
@@ -79,7 +79,7 @@ impl LocalConnection {
     }
 
     /// The next responses, at least one; none when the node has ended. Cancel safe.
-    pub async fn responses(&mut self) -> Option<Vec<WireResponse>> {
+    pub async fn responses(&mut self) -> Option<Vec<Response>> {
         self.answers.recv().await
     }
 
@@ -96,8 +96,8 @@ impl LocalClients {
     }
 
     /// Delivers the answers of one turn. Answers for a client that has gone are dropped.
-    pub(crate) fn deliver(&self, answers: Vec<(ClientId, WireResponse)>) {
-        let mut of_clients: BTreeMap<ClientId, Vec<WireResponse>> = BTreeMap::new();
+    pub(crate) fn deliver(&self, answers: Vec<(ClientId, Response)>) {
+        let mut of_clients: BTreeMap<ClientId, Vec<Response>> = BTreeMap::new();
         for (client, answer) in answers {
             of_clients.entry(client).or_default().push(answer);
         }
@@ -112,7 +112,7 @@ impl LocalClients {
         self.lock().clear();
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<ClientId, mpsc::UnboundedSender<Vec<WireResponse>>>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<ClientId, mpsc::UnboundedSender<Vec<Response>>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -10,8 +10,7 @@ use core::task::{Context, Poll};
 use core::time::Duration;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use raftctl_kv::api::{Answer, ClientId, Item, KeyChange, State};
-use raftctl_kv::codec::client::{WireAnswer, WireResponse};
+use raftctl_kv::api::{Answer, ClientId, Item, KeyChange, Response, State};
 use raftctl_kv::state_machine::sessions::outcome_bytes;
 use raftctl_system::threads::Threads;
 use tokio::runtime::Handle;
@@ -48,7 +47,7 @@ const RETURN_CHECK_EVERY: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub(crate) struct Offload {
     /// Each with its estimated size, and its memory.
-    answers: Vec<(Arc<ClientSlot>, WireResponse, usize, Grant)>,
+    answers: Vec<(Arc<ClientSlot>, Response, usize, Grant)>,
     /// Cost of the answers that were left to the event loop.
     turn_bytes: usize,
 }
@@ -59,8 +58,8 @@ impl Offload {
         &mut self,
         shared: &Arc<Shared>,
         slot: &Arc<ClientSlot>,
-        response: WireResponse,
-    ) -> Option<(WireResponse, Grant)> {
+        response: Response,
+    ) -> Option<(Response, Grant)> {
         let response = slot.refused_if_behind(shared, response);
         let bytes = estimated_bytes(&response.answer);
         let (response, grant) = slot.memory.admit_answer(response, bytes);
@@ -129,37 +128,35 @@ impl Transport {
 }
 
 /// False for an answer that the event loop always sends itself.
-fn may_offload(answer: &WireAnswer) -> bool {
+fn may_offload(answer: &Answer) -> bool {
     match answer {
-        WireAnswer::Plain(Answer::Value { item: Some(item), .. }) => item.value.len() >= LARGE_VALUE_BYTES,
-        WireAnswer::Plain(Answer::Items { .. } | Answer::Changes { .. }) | WireAnswer::Found { .. } => true,
+        Answer::Value { item: Some(item), .. } => item.value.len() >= LARGE_VALUE_BYTES,
+        Answer::Items { .. } | Answer::Changes { .. } | Answer::Found { .. } => true,
         _ => false,
     }
 }
 
 /// Size of the data in an answer.
-fn estimated_bytes(answer: &WireAnswer) -> usize {
+fn estimated_bytes(answer: &Answer) -> usize {
     let of_item = |item: &Item| KEY_OVERHEAD_BYTES + item.key.len() + item.value.len();
     let of_state = |state: &Option<State>| state.as_ref().map_or(0, |state| KEY_OVERHEAD_BYTES + state.value.len());
     let of_change = |change: &KeyChange| {
         KEY_OVERHEAD_BYTES + change.key.len() + of_state(&change.current) + of_state(&change.previous)
     };
     match answer {
-        WireAnswer::Plain(Answer::Written { outcome, .. } | Answer::Traced { outcome, .. }) => {
-            outcome_bytes(outcome) as usize
-        }
-        WireAnswer::Plain(Answer::Value { item: Some(item), .. }) => of_item(item),
-        WireAnswer::Plain(Answer::Items { items, .. }) => items.iter().map(of_item).sum(),
-        WireAnswer::Plain(Answer::Changes { changes, .. }) => changes.iter().map(of_change).sum(),
-        WireAnswer::Plain(Answer::SnapshotPart(part)) => part.len(),
-        WireAnswer::Found { result, .. } => result.len(),
+        Answer::Written { outcome, .. } | Answer::Traced { outcome, .. } => outcome_bytes(outcome) as usize,
+        Answer::Value { item: Some(item), .. } => of_item(item),
+        Answer::Items { items, .. } => items.iter().map(of_item).sum(),
+        Answer::Changes { changes, .. } => changes.iter().map(of_change).sum(),
+        Answer::SnapshotPart(part) => part.len(),
+        Answer::Found { result, .. } => result.len(),
         _ => 0,
     }
 }
 
 /// Only the answer to a watch can be huge: it never ends within a revision.
-fn is_huge(answer: &WireAnswer) -> bool {
-    let WireAnswer::Plain(Answer::Changes { changes, .. }) = answer else { return false };
+fn is_huge(answer: &Answer) -> bool {
+    let Answer::Changes { changes, .. } = answer else { return false };
     changes.len() > CHANGES_MAX || changes.iter().map(|change| change.key.len()).sum::<usize>() > CHANGED_KEY_BYTES_MAX
 }
 

@@ -17,7 +17,7 @@ use bytes::{Bytes, BytesMut};
 use quinn::{Connection, ConnectionError, SendStream};
 use raftctl_kv::codec::PeerMessage;
 use raftctl_kv::codec::contacts::ExitPort;
-use raftctl_kv::codec::frame::{ConnectionKind, FrameError, Hello, MESSAGES_VERSION_OF_NOTES, split_frame};
+use raftctl_kv::codec::frame::{ConnectionKind, FrameError, Hello, split_frame};
 use raftctl_kv::codec::peer::{PEER_FRAME_BYTES_MAX, PeerError, decode, encode, encode_head, encoded_bytes};
 use raftctl_raft::{Message, NodeId, Registration, StorageId};
 use tokio::sync::{Notify, mpsc, watch};
@@ -76,7 +76,6 @@ struct ConsensusLanes {
     /// The id that the peer's data directory was created with, and the id of its present start.
     storage: StorageId,
     start: StorageId,
-    reads_notes: bool,
 }
 
 /// A connection whose hello has been accepted on both sides.
@@ -186,7 +185,6 @@ impl PeerSlot {
         // The message is for the process at the end of this connection, which may be a later start than the
         // configuration knows.
         message.envelope.to_storage = consensus.storage;
-        message.note = message.note.filter(|_| consensus.reads_notes);
         let size = encoded_bytes(&message);
         let outbox = match lane_of(&message) {
             Lane::Datagram => {
@@ -501,8 +499,7 @@ fn start_lanes(shared: &Arc<Shared>, slot: &Arc<PeerSlot>, kind: ConnectionKind,
         Some(append) => {
             tasks.readers.spawn(read_datagrams(shared.clone(), slot.clone(), link.connection.clone()));
             let (connection, control) = (link.connection, first);
-            let reads_notes = link.hello.messages >= MESSAGES_VERSION_OF_NOTES;
-            lanes.consensus = Some(ConsensusLanes { connection, control, append, storage, start, reads_notes });
+            lanes.consensus = Some(ConsensusLanes { connection, control, append, storage, start });
         }
         None => lanes.bulk = Some((start, first)),
     }

@@ -11,10 +11,8 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
 use bytes::{Bytes, BytesMut};
-use raftctl_kv::api::{Answer, ClientId, Refused, RequestBody, Response};
-use raftctl_kv::codec::client::{
-    Arrived, RequestReader, WireAnswer, WireAsk, WireRequest, WireResponse, encode_response,
-};
+use raftctl_kv::api::{Answer, ClientId, Refused, Request, RequestBody, Response};
+use raftctl_kv::codec::client::{Arrived, RequestReader, encode_response};
 use raftctl_kv::codec::frame::FrameError;
 use raftctl_kv::codec::segment::Signal;
 use raftctl_memory::{PIECE_BYTES, Purpose};
@@ -45,9 +43,6 @@ const PING_CHECK_EVERY: Duration = Duration::from_millis(750);
 /// Size of answers from which their connection moves to the answer thread, where it waits for the work of others.
 const MOVING_BYTES_MIN: usize = 8 << 10;
 
-/// First entry version whose clients send a request again that an unused connection did not deliver.
-const ENTRY_VERSION_OF_UNUSED: u16 = 13;
-
 /// Reason that a client gets when the cluster stops trusting its CA.
 pub(crate) const DISTRUSTED: &str = "the CA of the certificate is no longer trusted";
 
@@ -60,8 +55,6 @@ pub(crate) struct ClientSlot {
     heard: Notify,
     /// Contents of the client's certificate.
     facts: CertificateFacts,
-    /// Which answers it understands, as its hello says.
-    messages: u8,
     pub(crate) outbox: Outbox,
     pub(crate) memory: SessionMemory,
     /// Estimated size of the answers that wait for the answer thread.
@@ -135,14 +128,7 @@ impl ClientFlow {
 }
 
 impl ClientSlot {
-    fn new(
-        shared: &Shared,
-        connection: Carrier,
-        courier: Option<Courier>,
-        facts: CertificateFacts,
-        messages: u8,
-        speaks: u16,
-    ) -> ClientSlot {
+    fn new(shared: &Shared, connection: Carrier, courier: Option<Courier>, facts: CertificateFacts) -> ClientSlot {
         let (open, watches, dirty) = (AtomicUsize::new(0), Mutex::default(), AtomicBool::new(false));
         let (outbox, large_bytes) = (Outbox::default(), AtomicUsize::new(0));
         let subject = &facts.name.subject;
@@ -155,7 +141,6 @@ impl ClientSlot {
             courier,
             heard: Notify::new(),
             facts,
-            messages,
             outbox,
             unencoded_bytes: AtomicUsize::new(0),
             is_moved: AtomicBool::new(false),
@@ -165,7 +150,7 @@ impl ClientSlot {
             dirty,
             is_paused: AtomicBool::new(false),
             is_queue_full: AtomicBool::new(false),
-            usage: Mutex::new(Usage { is_kept: speaks < ENTRY_VERSION_OF_UNUSED, ..Usage::default() }),
+            usage: Mutex::default(),
         }
     }
 
@@ -228,13 +213,13 @@ impl ClientSlot {
     }
 
     /// Queues an answer. Returns true when this client is not yet in the list for the next flush.
-    pub(crate) fn answer(&self, shared: &Shared, response: WireResponse, grant: Grant) -> bool {
+    pub(crate) fn answer(&self, shared: &Shared, response: Response, grant: Grant) -> bool {
         self.end_request(shared, response.id);
         let held = if grant.bytes() == 0 {
-            self.outbox.put(|out| out.put(|out| encode_response(response, self.messages, out)))
+            self.outbox.put(|out| out.put(|out| encode_response(response, out)))
         } else {
             let mut bytes = BytesMut::new();
-            encode_response(response, self.messages, &mut bytes);
+            encode_response(response, &mut bytes);
             self.outbox.put(|out| out.push(with_grants(bytes, vec![grant])))
         };
         self.close_if_overfull(shared, held);
@@ -245,15 +230,15 @@ impl ClientSlot {
     fn refuse_unread(&self, shared: &Shared, id: u64, because: Refused) {
         shared.count_unreadable(because.code());
         let response = Response { id, answer: Answer::Refused(because) };
-        self.outbox.put(|out| out.put(|out| encode_response(response, self.messages, out)));
+        self.outbox.put(|out| out.put(|out| encode_response(response, out)));
         self.outbox.wake();
     }
 
     /// Sends an answer that may exceed the limit of unread answers.
-    pub(crate) fn send_huge(&self, shared: &Shared, response: WireResponse, grant: Grant) {
+    pub(crate) fn send_huge(&self, shared: &Shared, response: Response, grant: Grant) {
         let id = response.id;
         let mut bytes = BytesMut::new();
-        encode_response(self.refused_if_behind(shared, response), self.messages, &mut bytes);
+        encode_response(self.refused_if_behind(shared, response), &mut bytes);
         self.large_bytes.fetch_max(bytes.len(), Ordering::Relaxed);
         self.end_request(shared, id);
         self.send_encoded(shared, with_grants(bytes, vec![grant]), 0);
@@ -262,14 +247,14 @@ impl ClientSlot {
     pub(crate) fn send_offloaded(
         &self,
         shared: &Shared,
-        responses: Vec<WireResponse>,
+        responses: Vec<Response>,
         estimated_bytes: usize,
         grants: Vec<Grant>,
     ) {
         let mut bytes = BytesMut::with_capacity(estimated_bytes);
         for response in responses {
             self.end_request(shared, response.id);
-            encode_response(response, self.messages, &mut bytes);
+            encode_response(response, &mut bytes);
         }
         self.send_encoded(shared, with_grants(bytes, grants), estimated_bytes);
     }
@@ -293,7 +278,7 @@ impl ClientSlot {
     }
 
     /// Replaces what was read by a refusal if the client has too much to read already.
-    pub(crate) fn refused_if_behind(&self, shared: &Shared, response: WireResponse) -> WireResponse {
+    pub(crate) fn refused_if_behind(&self, shared: &Shared, response: Response) -> Response {
         match is_read(&response.answer) && self.is_behind(shared) {
             true => Response { id: response.id, answer: Answer::Refused(Refused::Busy) }.into(),
             false => response,
@@ -358,9 +343,9 @@ fn with_grants(bytes: BytesMut, grants: Vec<Grant>) -> Bytes {
 }
 
 /// Whether the request has only read data, so that the client may send it again.
-fn is_read(answer: &WireAnswer) -> bool {
+fn is_read(answer: &Answer) -> bool {
     use Answer::{Changes, Items, Value};
-    matches!(answer, WireAnswer::Plain(Value { .. } | Items { .. } | Changes { .. }) | WireAnswer::Found { .. })
+    matches!(answer, Value { .. } | Items { .. } | Changes { .. } | Answer::Found { .. })
 }
 
 /// Number of checks within the time for which a connection may be unused.
@@ -384,13 +369,13 @@ pub(crate) async fn close_unused(shared: Arc<Shared>) {
 }
 
 pub(crate) async fn serve(shared: &Arc<Shared>, client: Client, courier: Option<Courier>) {
-    let Client { connection, address, facts, messages, speaks, send, reader, room } = client;
+    let Client { connection, address, facts, speaks, send, reader, room } = client;
     let metered = shared.client_meter.opened(connection.clone());
     shared.client_added.notify_one();
     let subject = facts.name.subject.clone();
     let certificate = Some(Box::new(facts.clone()));
     let id = ClientId(shared.next_client());
-    let slot = Arc::new(ClientSlot::new(shared, connection.clone(), courier, facts, messages, speaks));
+    let slot = Arc::new(ClientSlot::new(shared, connection.clone(), courier, facts));
     shared.clients.lock().expect("no holder of this lock panics").insert(id, slot.clone());
     slot.silence_if_isolated(shared);
     // A change of trust closes only the clients in that list, so this one may have missed it. Requests that came with
@@ -529,7 +514,7 @@ fn take_requests(
     slot: &ClientSlot,
     requests: &mut RequestReader,
     reader: &mut StreamReader,
-) -> Result<Vec<WireRequest>, FrameError> {
+) -> Result<Vec<Request>, FrameError> {
     let (mut batch, mut usage) = (Vec::new(), slot.usage.lock().expect("no holder of this lock panics"));
     requests.set_max_value_size(shared.max_value_size.load(Ordering::Relaxed));
     // After that close, the client sends its requests again.
@@ -539,7 +524,7 @@ fn take_requests(
         usage.requests += 1;
         match arrived {
             Arrived::Request(request) => {
-                if !matches!(request.ask, WireAsk::Plain(RequestBody::Status)) {
+                if !matches!(request.ask, RequestBody::Status) {
                     usage.idle_checks = 0;
                 }
                 batch.push(request);
@@ -548,9 +533,7 @@ fn take_requests(
         }
     }
     if !batch.is_empty() {
-        let of_watch = |request: &WireRequest| {
-            matches!(request.ask, WireAsk::Plain(RequestBody::Watch { .. })).then_some(request.id)
-        };
+        let of_watch = |request: &Request| matches!(request.ask, RequestBody::Watch { .. }).then_some(request.id);
         let watches: Vec<u64> = batch.iter().filter_map(of_watch).collect();
         slot.open.fetch_add(batch.len() - watches.len(), Ordering::Relaxed);
         if !watches.is_empty() {

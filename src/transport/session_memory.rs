@@ -8,8 +8,8 @@ use core::sync::atomic::{AtomicBool, Ordering};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use raftctl_kv::api::{Answer, MEMORY_REASON, Refused, Response};
-use raftctl_kv::codec::client::{WireAnswer, WireRequest, WireResponse, command_bytes};
+use raftctl_kv::api::{Answer, MEMORY_REASON, Refused, Request, Response};
+use raftctl_kv::codec::client::command_bytes;
 use raftctl_memory::{INCLUDED_BYTES, PAUSE_MAX, Purpose, SMALL_BYTES, Shortage};
 use tokio::time::Instant;
 
@@ -57,7 +57,7 @@ impl SessionMemory {
     }
 
     /// Waits for the memory of requests that were read, unless `granted` covers them. They are too short to be refused.
-    pub(crate) async fn admit_requests(&self, requests: &[WireRequest], granted: Option<Grant>) {
+    pub(crate) async fn admit_requests(&self, requests: &[Request], granted: Option<Grant>) {
         let bytes: usize = requests.iter().map(command_bytes).sum();
         if bytes <= INCLUDED_BYTES {
             return;
@@ -103,12 +103,12 @@ impl SessionMemory {
 
     /// Finds the memory for an answer of this size, or replaces it by a refusal if the client may ask again.
     #[inline]
-    pub(crate) fn admit_answer(&self, response: WireResponse, bytes: usize) -> (WireResponse, Grant) {
+    pub(crate) fn admit_answer(&self, response: Response, bytes: usize) -> (Response, Grant) {
         // Small answers only count towards the unread bytes of their connection.
         if bytes <= SMALL_BYTES {
             return (response, Grant::default());
         }
-        let is_written = matches!(response.answer, WireAnswer::Plain(Answer::Written { .. } | Answer::Traced { .. }));
+        let is_written = matches!(response.answer, Answer::Written { .. } | Answer::Traced { .. });
         if is_written || self.is_of_node {
             return (response, self.account.force(Purpose::Answer, bytes));
         }

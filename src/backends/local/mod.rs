@@ -10,7 +10,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use raftctl_client::ClientOptions;
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_cluster::drive::{self, Backend, Round};
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::inventory::Placement;
@@ -66,7 +66,7 @@ pub trait Workstation {
     /// Reads the members and the settings, through the nodes on this machine or those `elsewhere`.
     fn ask_leader(&self, timeout: Option<Duration>, elsewhere: Option<ClientOptions>) -> Result<Leader, Failure>;
 
-    fn status(&self, timeout: Option<Duration>) -> Result<ClusterReport, Failure>;
+    fn status(&self, timeout: Option<Duration>) -> Result<ClusterView, Failure>;
 
     /// Lets the cluster admit a node, and creates the node's directory.
     fn admit(&self, applicant: Applicant<'_>) -> Result<LocalNode, Failure>;

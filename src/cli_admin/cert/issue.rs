@@ -383,7 +383,7 @@ async fn explain_etcd_users(context: &Context, client: &mut Client, name: &str, 
     if let Err(error) = client.call(RequestBody::Status, Aim::Leader, remote::REQUEST_TIMEOUT).await {
         return printer.warning(format_args!("cannot check whether etcd authentication is enabled: {error}"));
     }
-    if !client.facts().values().any(|facts| facts.etcd_auth) {
+    if !client.statuses().values().any(|facts| facts.etcd_auth) {
         return;
     }
     match rights.role {

@@ -199,7 +199,7 @@ async fn of_cluster(context: &Context) -> Result<(Vec<CertificateView>, Clients)
     let own = options.identity.clone();
     let mut client = remote::start(options)?;
     let statuses = client.status_of_all(&status::silent(&target), context.timeout_or(STATUS_TIMEOUT)).await;
-    let (mut shown, mut facts) = (Vec::new(), client.facts());
+    let (mut shown, mut facts) = (Vec::new(), client.statuses());
     for (endpoint, status) in &statuses {
         let of_directory = || target.cluster.as_ref().and_then(|cluster| of_node_here(cluster, endpoint.id));
         let fingerprint = facts.remove(&endpoint.id).and_then(|facts| facts.secret_fingerprint);

@@ -163,12 +163,6 @@ fn print_event(context: &Context, event: TheftEvent<'_>) {
 }
 
 fn print_survey(context: &Context, survey: &Survey, issue_options: &[String]) {
-    if !survey.unreported.is_empty() {
-        let names = survey.unreported.join(" ");
-        context.printer.alert(format_args!(
-            "the version on {names} does not report its secret; if you use --secret, check there that it is new"
-        ));
-    }
     for gap in &survey.gaps {
         context.printer.warning(format_args!("the list of clients may be incomplete: {gap}"));
     }

@@ -22,7 +22,7 @@ use raftctl_cli_shared::terminal::plan::{self, Plan, Refusal};
 use raftctl_client::view::{ClusterView, MemberView};
 use raftctl_diagnostic::advice::{raftctl, same_command};
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_kv::api::MemberChange;
+use raftctl_kv::api::{MemberChange, MemberKind};
 use raftctl_raft::{Member, NodeId};
 use serde::Serialize;
 
@@ -301,7 +301,7 @@ fn listed<'a>(view: &View, member: &'a MemberView) -> InvitationView<'a> {
     let about = Brief {
         name: &member.name,
         id: &member.id,
-        role: member.role.as_deref(),
+        role: member.role.map(MemberKind::word),
         rising: rising.is_some(),
         address: &member.address,
         last_contact_ms: member.last_contact_ms,

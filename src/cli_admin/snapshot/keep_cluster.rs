@@ -12,7 +12,6 @@ use raftctl_cli_shared::terminal::progress::with_spinner;
 use raftctl_cluster::spec::{self, Source};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_kv::api::ProblemKind;
 use raftctl_recovery::archives::folders_in;
 use raftctl_recovery::keeping::{Keeping, Loss, REQUEST};
 use serde_json::json;
@@ -93,15 +92,15 @@ fn plan(context: &Context, cluster: &str, file: &Path, may_skip_store: bool) -> 
     })?;
     let folders = section_in(file).and_then(|(_, section)| folders_in(&section, None));
     let planned = folders.and_then(|folders| Keeping::plan(&folders, cluster, id, &config, None));
-    if may_skip_store && reports_any(context, &[ProblemKind::ClusterReplaced])? {
+    if may_skip_store && reports_any(context, &[Code::ClusterReplaced])? {
         return Ok(Some(Keeping::without_store(planned, (cluster, id), &config, None)));
     }
     planned
 }
 
-fn reports_any(context: &Context, kinds: &[ProblemKind]) -> Result<bool, Failure> {
+fn reports_any(context: &Context, kinds: &[Code]) -> Result<bool, Failure> {
     admin::request(context, "the status request", async |admin| {
-        Ok(admin.watch(None, false).await.problems.iter().any(|problem| kinds.contains(&problem.kind())))
+        Ok(admin.watch(None, false).await.problems.iter().any(|problem| kinds.contains(&problem.code)))
     })
 }
 
@@ -152,7 +151,7 @@ fn wait(
     read: &dyn Fn() -> Result<Option<Keeping>, Failure>,
 ) -> Result<(), Failure> {
     let deadline = Instant::now() + context.timeout_or(TIMEOUT);
-    let kinds = [ProblemKind::ClusterReplaced, ProblemKind::OtherArchive];
+    let kinds = [Code::ClusterReplaced, Code::OtherArchive];
     let is_reported = || reports_any(context, if shown.unknown.is_some() { &kinds[..1] } else { &kinds });
     while Instant::now() < deadline {
         std::thread::sleep(POLL_INTERVAL);

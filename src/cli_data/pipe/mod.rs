@@ -16,7 +16,7 @@ use raftctl_cli_shared::connection::{remote, status_report as status};
 use raftctl_cli_shared::processes::interrupt::ctrl_c;
 use raftctl_cli_shared::targets::selection;
 use raftctl_cli_shared::text::hints::repeat_only_if_harmless;
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_client::{
     Call, Cause, Client, ClientError, ClientOptions, Completion, DataReply, DataRequest, Done, Footprint, LockError,
     LockOptions, REQUESTS_OPEN_MAX, ReplyKind,
@@ -163,7 +163,7 @@ struct Pipe<'a> {
     answered: BTreeSet<u64>,
 }
 
-type StatusRequest<'a> = Pin<Box<dyn Future<Output = Result<ClusterReport, Failure>> + 'a>>;
+type StatusRequest<'a> = Pin<Box<dyn Future<Output = Result<ClusterView, Failure>> + 'a>>;
 
 struct Open {
     id: Value,
@@ -392,7 +392,7 @@ impl<'a> Pipe<'a> {
         self.status_requests.push((token, Box::pin(status::view_now(context, timeout))));
     }
 
-    fn answer_status(&mut self, token: u64, report: Result<ClusterReport, Failure>) {
+    fn answer_status(&mut self, token: u64, report: Result<ClusterView, Failure>) {
         let open = self.close(token);
         let answer = match report {
             Ok(view) => json!({"id": open.id, "ok": true, "status": status::document(self.context, &view)}),
@@ -566,7 +566,7 @@ impl<'a> Pipe<'a> {
 }
 
 /// Waits for the end of one of the status requests; waits forever if there is none.
-async fn next_report(requests: &mut Vec<(u64, StatusRequest<'_>)>) -> (u64, Result<ClusterReport, Failure>) {
+async fn next_report(requests: &mut Vec<(u64, StatusRequest<'_>)>) -> (u64, Result<ClusterView, Failure>) {
     poll_fn(|context| {
         for at in 0..requests.len() {
             let (token, request) = &mut requests[at];

@@ -12,7 +12,7 @@ use raftctl_cli_shared::targets::selection::LocalNode;
 use raftctl_cli_shared::terminal::progress::with_spinner;
 use raftctl_client::Aim;
 use raftctl_client::story::Closeness;
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_cluster::file_failures::unwritable;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
@@ -32,7 +32,7 @@ const METRICS_FILE: &str = "metrics.txt";
 const WHAT: &str = "the download";
 
 pub(super) struct Downloaded {
-    pub report: ClusterReport,
+    pub report: ClusterView,
     pub nodes: Vec<LocalNode>,
     pub left_out: Vec<String>,
 }

@@ -25,7 +25,7 @@ use raftctl_cli_shared::targets::selection::{self, LocalCluster, LocalNode};
 use raftctl_cli_shared::terminal::output::{Cell, Table};
 use raftctl_cli_shared::terminal::progress::{Progress, with_spinner};
 use raftctl_cli_shared::text::words::counted;
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_cluster::atomic_file::{Temporary, TemporaryDirectory, publish};
 use raftctl_cluster::file_failures::unwritable;
 use raftctl_cluster::private_file;
@@ -358,7 +358,7 @@ fn status_part(context: &Context, cluster: &LocalCluster, is_redacted: bool) -> 
     Part { path: format!("{BUNDLE_ROOT}/{STATUS_FILE}"), content: Content::Made(content) }
 }
 
-fn status_file(context: &Context, report: &ClusterReport, is_redacted: bool) -> Vec<u8> {
+fn status_file(context: &Context, report: &ClusterView, is_redacted: bool) -> Vec<u8> {
     let document = status::document(context, report);
     if is_redacted { json(&without_quoting_problems(&document)) } else { json(&document) }
 }

@@ -13,7 +13,7 @@ use raftctl_client::{Aim, Client, Endpoint};
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_kv::api::{ProblemKind, RequestBody};
+use raftctl_kv::api::RequestBody;
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::identity::{Identity, Subject};
 
@@ -96,11 +96,11 @@ async fn check_nodes(context: &Context, target: &Target, result: &mut ClusterFin
         };
         result.election_timeout = Some(Duration::from_millis(status.election_timeout_ms));
         result.round_trip = result.round_trip.max(round_trip(&mut client, endpoint).await);
-        let id = client.facts().remove(&endpoint.id).and_then(|facts| facts.build);
+        let id = client.statuses().remove(&endpoint.id).and_then(|facts| facts.build);
         let build = Build { version: &status.version, id: id.as_deref() };
         result.findings.push(version(&status.name, build, Build::own()));
     }
-    let (facts, identity) = (client.facts(), Identity::load(&target.identity).ok());
+    let (facts, identity) = (client.statuses(), Identity::load(&target.identity).ok());
     client.close().await;
     for (endpoint, status) in &statuses {
         let (Ok(status), Some(facts), Some(identity)) = (status, facts.get(&endpoint.id), &identity) else { continue };
@@ -114,15 +114,12 @@ async fn check_nodes(context: &Context, target: &Target, result: &mut ClusterFin
         }
         // Only problems of the port and of limits are listed here; `status` shows all.
         for problem in &facts.problems {
-            let check = match problem.kind() {
-                ProblemKind::EtcdUnavailable
-                | ProblemKind::EtcdClientFailed
-                | ProblemKind::HistoryUncompacted
-                | ProblemKind::ClientLimit => ETCD,
-                ProblemKind::OpenFiles => OPEN_FILES,
-                ProblemKind::MemoryShort => MEMORY,
-                ProblemKind::InodesShort => INODES,
-                ProblemKind::WitnessUnusable => WITNESS,
+            let check = match problem.code {
+                Code::EtcdUnavailable | Code::EtcdClientFailed | Code::HistoryUncompacted | Code::ClientLimit => ETCD,
+                Code::OpenFiles => OPEN_FILES,
+                Code::MemoryShort => MEMORY,
+                Code::InodesShort => INODES,
+                Code::WitnessUnusable => WITNESS,
                 _ => continue,
             };
             let fix = context.printer.worded(Advice::of_node(&problem.fix));

@@ -17,7 +17,7 @@ use raftctl_cli_shared::targets::selection;
 use raftctl_cli_shared::terminal::output::terminal_size;
 use raftctl_client::Client;
 use raftctl_client::story::Closeness;
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::NodeId;
@@ -113,7 +113,7 @@ async fn print_document(context: &Context) -> Result<Exit, Failure> {
 }
 
 /// Takes the two readings that a rate needs.
-async fn measure(client: &mut Client, status: &ClusterReport) -> Ranking {
+async fn measure(client: &mut Client, status: &ClusterView) -> Ranking {
     let mut reading = None;
     busiest_clients(client, status, &mut reading, status::ANSWER_TIMEOUT).await;
     tokio::time::sleep(STATUS_INTERVAL).await;
@@ -216,7 +216,7 @@ fn run_command(cluster: &str, arguments: &[String]) {
 async fn keep_requesting(
     context: &Context,
     client: &mut Client,
-    sender: mpsc::Sender<Result<(ClusterReport, Vec<String>), Failure>>,
+    sender: mpsc::Sender<Result<(ClusterView, Vec<String>), Failure>>,
 ) {
     let (mut seconds, mut reading) = (interval(STATUS_INTERVAL), None);
     loop {
@@ -233,7 +233,7 @@ async fn keep_requesting(
 /// Reads the counters of the members, and returns the ranking for the time since the `last` reading.
 async fn busiest_clients(
     client: &mut Client,
-    status: &ClusterReport,
+    status: &ClusterView,
     last: &mut Option<(Instant, clients::Counters)>,
     timeout: Duration,
 ) -> Ranking {
@@ -256,7 +256,7 @@ fn take(picture: &mut Picture, records: &[Record]) {
 }
 
 /// Adds the facts that come from the status of the nodes, not from their events.
-fn report(picture: &mut Picture, report: &ClusterReport) {
+fn report(picture: &mut Picture, report: &ClusterView) {
     picture.summary = format!("{}   {}", status::leader_and_term(report), status::availability(report));
     picture.problems = report.problems.iter().map(|problem| format!("{} {}", problem.code, problem.message)).collect();
     for node in &mut picture.nodes {

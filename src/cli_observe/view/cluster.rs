@@ -1,7 +1,6 @@
 //! `raftctl view` for a cluster: shows a running one with buttons that break its nodes, and a stopped one from its logs.
 //! If the user names none and none runs, the command starts three nodes, and removes them at its end.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,7 +20,7 @@ use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_raft::ClusterId;
 use raftctl_simulator::sim::RunOptions;
-use raftctl_story::{Header, Record, What};
+use raftctl_story::{Header, Record};
 use raftctl_transport::identity::Identity;
 use raftctl_view::{Controls, LiveStory, Source, StatusRequest, StoryStore};
 use tokio::sync::mpsc;
@@ -184,7 +183,7 @@ async fn watch(context: &Context, arguments: &Args, is_fresh: bool, interrupt: I
     }
     let first = Source { title: title.clone(), story: None, command: None, live: Some(Arc::clone(&story)), entries };
     let send_records = async {
-        let (mut old_nodes, mut round) = (BTreeSet::new(), 0_u32);
+        let mut round = 0_u32;
         loop {
             round = round.wrapping_add(1);
             if round.is_multiple_of(REPLACEMENT_CHECK_ROUNDS)
@@ -193,15 +192,7 @@ async fn watch(context: &Context, arguments: &Args, is_fresh: bool, interrupt: I
                 live = replacement;
             }
             let records = live.next().await.into_iter().filter(|record| !past.has(record));
-            let mut records: Vec<Record> = records.map(since_beginning).collect();
-            for (node, _) in live.standing().iter().filter(|(_, standing)| **standing == Standing::TooOld) {
-                if old_nodes.insert(node.clone()) {
-                    let says = "runs an older version, which reports only its progress".to_owned();
-                    let (node, what) = (node.clone(), "older-version".to_owned());
-                    let what = What::Event { node, what, says, rule: None, term: None, index: None, seq: None };
-                    records.push(Record::new(since_boot_us() - began_us, what));
-                }
-            }
+            let records: Vec<Record> = records.map(since_beginning).collect();
             story.add(records);
         }
     };

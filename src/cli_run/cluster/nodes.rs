@@ -67,7 +67,7 @@ fn leader_of(context: &Context, cluster: &LocalCluster) -> Result<String, Failur
     // This fails at once if the cluster is stopped, so that the user does not wait for a leader.
     remote::block_on(remote::options(&context_of(context, cluster), None))?;
     let report = status_report::wait_for(context, cluster, LEADER_TIMEOUT, |view| view.leader.is_some())?;
-    report.view.leader.ok_or_else(|| {
+    report.leader.ok_or_else(|| {
         Failure::new(Code::NoEffect, "there is no leader")
             .fix((raftctl("status").with("--wait writable"), ", or specify a node"))
             .for_lack_of_nodes()

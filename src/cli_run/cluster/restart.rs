@@ -146,7 +146,7 @@ mod tests {
             let endpoint = Endpoint { id: NodeId(id), name: format!("n{id}"), address: format!("n{id}:7101") };
             (endpoint, Err(ClientError::Unavailable(Cause::NoLeader)))
         });
-        let mut view = ClusterView::of(&silent, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
+        let mut view = ClusterView::of(&silent, &Default::default(), &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
         assert_eq!(silent_nodes(&view, &cluster, &nodes), ["n1", "n2"]);
         view.members[0].reachable = true;
         assert_eq!(silent_nodes(&view, &cluster, &nodes), ["n2"]);

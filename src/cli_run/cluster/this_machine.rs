@@ -19,7 +19,7 @@ use raftctl_cli_shared::terminal::confirm::confirm_all;
 use raftctl_cli_shared::terminal::plan::Line;
 use raftctl_cli_shared::terminal::progress::Progress;
 use raftctl_client::ClientOptions;
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_cluster::drive::{self, Driver, Halt, Round};
 use raftctl_cluster::inventory::Placement;
 use raftctl_cluster::local::linked_directories;
@@ -352,7 +352,7 @@ impl Workstation for ThisMachine<'_> {
         })
     }
 
-    fn status(&self, timeout: Option<Duration>) -> Result<ClusterReport, Failure> {
+    fn status(&self, timeout: Option<Duration>) -> Result<ClusterView, Failure> {
         remote::block_on(status_report::view_now(&self.context_with(timeout), remote::REQUEST_TIMEOUT))
     }
 

@@ -18,8 +18,7 @@ use raftctl_cluster::quoting::quoted;
 use raftctl_cluster::steps::Step;
 use raftctl_cluster::work_error::WorkError;
 use raftctl_diagnostic::advice::{Advice, raftctl};
-use raftctl_diagnostic::{Exit, Failure};
-use raftctl_kv::api::ProblemKind;
+use raftctl_diagnostic::{Code, Exit, Failure};
 
 use super::foreground;
 use super::request::Request;
@@ -171,12 +170,11 @@ fn print_ready(
     view: &ClusterView,
 ) -> Result<(), Failure> {
     // E0731: the user's program does not run. Otherwise, the user would notice that only with `raftctl call`.
-    if let Some(problem) = view.problems.iter().find(|problem| problem.kind() == ProblemKind::ProgramDown) {
+    if let Some(problem) = view.problems.iter().find(|problem| problem.code == Code::ProgramDown) {
         machine.findings.add(context, Finding::warning("status", problem.message.clone()));
     }
     // E0621: a node cannot serve the etcd API. Another cluster may answer at its address.
-    let unserved: Vec<_> =
-        view.problems.iter().filter(|problem| problem.kind() == ProblemKind::EtcdUnavailable).collect();
+    let unserved: Vec<_> = view.problems.iter().filter(|problem| problem.code == Code::EtcdUnavailable).collect();
     unserved.iter().for_each(|problem| {
         machine.findings.add(context, Finding::warning("status", format!("{}\n{}", problem.message, problem.fix)))
     });

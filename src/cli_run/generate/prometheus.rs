@@ -158,7 +158,7 @@ fn running_nodes(context: &Context) -> Result<(String, Vec<Node>), Failure> {
     let here = here.filter_map(|node| NodeFile::read(&node.directory).ok());
     let here: BTreeMap<String, Option<SocketAddr>> = here.map(|file| (file.name, file.http)).collect();
     let what = "the request for the addresses of all nodes";
-    let view = remote::block_on_read(what, status::view_now(context, remote::REQUEST_TIMEOUT))?.view;
+    let view = remote::block_on_read(what, status::view_now(context, remote::REQUEST_TIMEOUT))?;
     let nodes = view.members.into_iter().map(|member| {
         let remembered = here.get(&member.name).copied();
         let http = match (member.http.and_then(|http| http.parse().ok()), remembered) {

@@ -2,31 +2,10 @@
 
 use std::fmt::Write as _;
 
-use raftctl_diagnostic::advice::Advice;
+use raftctl_diagnostic::advice::{Advice, AdvisedCommand};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::codec::text::json::in_one_line;
 use serde::Serialize;
-
-/// A command in advice, for scripts.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct AdvisedCommand {
-    pub line: String,
-    pub kind: CommandKind,
-}
-
-/// What a script may do with a command. The first kind that applies counts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum CommandKind {
-    /// It changes nothing.
-    Reads,
-    /// It is right only under a condition that only the user can know.
-    LastResort,
-    /// The user must fill in a placeholder, add arguments, or run it on another machine.
-    Template,
-    /// It is a remedy that can be pasted as it is.
-    Changes,
-}
 
 /// The lines for users, the first one coloured.
 pub fn to_text(failure: &Failure) -> String {

@@ -132,7 +132,7 @@ async fn fetch_from_any(
                 // Either clock may be the wrong one, so the earlier time counts.
                 let complete_until_ms = began_ms.saturating_sub(behind_ms);
                 let mut label = BackupLabel::new(Some(cluster_name), wall_ms(), Some(complete_until_ms));
-                label.has_external_ca = client.facts().values().any(|facts| facts.has_external_ca);
+                label.has_external_ca = client.statuses().values().any(|facts| facts.has_external_ca);
                 let meta = add_label(path, &label)?;
                 return Ok((meta.id(), node, cluster_id));
             }
@@ -148,7 +148,7 @@ async fn name_and_clock(client: &mut Client, timeout: Duration) -> Result<(Strin
     let Answer::Status(status) = reply.map_err(|error| remote::failure("the backup", &error))?.answer else {
         return Err(remote::unexpected_answer("the status request"));
     };
-    let clock_ms = client.facts().get(&status.id).and_then(|facts| facts.clock_ms);
+    let clock_ms = client.statuses().get(&status.id).and_then(|facts| facts.clock_ms);
     Ok((status.cluster, clock_ms.map_or(0, |clock_ms| asked_ms.saturating_sub(clock_ms))))
 }
 

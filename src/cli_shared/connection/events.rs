@@ -46,10 +46,9 @@ pub async fn past(context: &Context, live: &mut LiveRecords, may_wait: bool) -> 
             Standing::Heard | Standing::Telling => {}
             Standing::Away(because) => printer.warning(format_args!("{node} does not answer: {because}")),
             Standing::Refused(because) => printer.warning(format_args!("{node} refuses: {because}")),
-            Standing::TooOld => printer.warning(format_args!("{node} runs an older version, which keeps no events")),
         }
     }
-    let is_heard = |one: &Standing| matches!(one, Standing::Heard | Standing::Telling | Standing::TooOld);
+    let is_heard = |one: &Standing| matches!(one, Standing::Heard | Standing::Telling);
     match standing.values().any(is_heard) || may_wait {
         true => Ok(past),
         false => Err(no_events_failure(standing)),

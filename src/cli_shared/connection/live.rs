@@ -39,8 +39,6 @@ pub enum Standing {
     Away(String),
     /// The node does not allow this client to read its events, for this reason.
     Refused(String),
-    /// The node's version keeps no events.
-    TooOld,
 }
 
 /// The state of a process, as other processes can see it.
@@ -210,12 +208,7 @@ impl LiveRecords {
         let standing = match news {
             News::Records { records, has_more } => {
                 self.merger.take(records);
-                match self.standing.get(&node) {
-                    // Nodes of older versions keep no events, but their state arrives as records, too.
-                    Some(Standing::TooOld) => Standing::TooOld,
-                    _ if has_more => Standing::Telling,
-                    _ => Standing::Heard,
-                }
+                if has_more { Standing::Telling } else { Standing::Heard }
             }
             News::Away { because } => {
                 let was_away = matches!(self.standing.get(&node), Some(Standing::Away(_)));
@@ -226,8 +219,6 @@ impl LiveRecords {
                 Standing::Away(because)
             }
             News::Refused { because } => Standing::Refused(because),
-            // `News::TooOld`, and variants that a later version of the library may add.
-            _ => Standing::TooOld,
         };
         self.standing.insert(node, standing);
     }

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use raftctl_client::view::{ClusterView, MemberFault, MemberView};
-use raftctl_diagnostic::Failure;
+use raftctl_client::view::{ClusterView, MemberView};
 use raftctl_diagnostic::advice::{Advice, raftctl};
-use raftctl_kv::api::{NodeState, ProblemKind};
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_kv::api::{MemberFault, NodeState};
 
 use crate::connection::{remote, status_report};
 use crate::targets::selection;
@@ -35,7 +35,7 @@ pub async fn with_missing_nodes(context: &Context, failure: Failure) -> Failure 
     }
     .await;
     // Without a status, the failure keeps its general advice.
-    let Some((cause, remedy)) = view.ok().flatten().and_then(|report| missing(&report.view)) else { return failure };
+    let Some((cause, remedy)) = view.ok().flatten().and_then(|report| missing(&report)) else { return failure };
     let failure = failure.also(&cause);
     match failure.fix.clone() {
         // The user still has to find out what became of the write.
@@ -52,11 +52,11 @@ fn missing(view: &ClusterView) -> Option<(String, Advice)> {
     let is_cut_off = |member: &MemberView| {
         view.problems
             .iter()
-            .any(|problem| problem.kind() == ProblemKind::LinksCut && problem.node.as_ref() == Some(&member.name))
+            .any(|problem| problem.code == Code::LinksCut && problem.node.as_ref() == Some(&member.name))
     };
     let kinds = [
-        (names(&|member| member.node_state() == NodeState::Down), "down", "cluster start"),
-        (names(&|member| member.injected_fault() == Some(MemberFault::Paused)), "paused", "cluster resume"),
+        (names(&|member| member.state == NodeState::Down), "down", "cluster start"),
+        (names(&|member| member.fault == Some(MemberFault::Paused)), "paused", "cluster resume"),
         (names(&is_cut_off), "cut off", "cluster heal"),
     ];
     let found = kinds.into_iter().filter(|(names, ..)| !names.is_empty()).map(|(names, state, command)| {

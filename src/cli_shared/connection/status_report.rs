@@ -12,23 +12,22 @@ use raftctl_admin::{Admin, LocalFacts, WitnessCheck};
 use raftctl_backends::local::failures::{outdated_advice, replacement_advice, replacing_command};
 use raftctl_client::Client;
 use raftctl_client::restarts::rough;
-use raftctl_client::view::{BackTo, BackupView, ClusterReport, ClusterView, MemberView};
+use raftctl_client::view::{BackTo, BackupView, ClusterView, MemberView};
 use raftctl_cluster::lost::{self, LostNode};
 use raftctl_cluster::waiting::{CONFLICT_FIX, Conflict};
 use raftctl_diagnostic::advice::{CommandLine, Wording, raftctl};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_kv::api::ProblemKind;
 use raftctl_kv::api::problems::{Problem, Severity};
+use raftctl_kv::api::{MemberFault, MemberKind};
 use raftctl_raft::{ENTRY_VERSION_NEWEST, NodeId};
 use raftctl_storage::layout::{self, NodeFile};
-use serde::Serialize;
 
 use crate::Context;
 use crate::base::arguments::GlobalArguments;
 use crate::connection::{admin, remote};
 use crate::targets::disk_status;
 use crate::targets::selection::{self, LocalCluster, LocalNode, Target};
-use crate::terminal::advised::{self, WithCommands};
+use crate::terminal::advised;
 use crate::terminal::output::{Cell, Table};
 use crate::terminal::plan::Finding;
 use crate::text::builds::Build;
@@ -77,7 +76,7 @@ pub fn wait_for(
     cluster: &LocalCluster,
     timeout: Duration,
     done: impl Fn(&ClusterView) -> bool,
-) -> Result<ClusterReport, Failure> {
+) -> Result<ClusterView, Failure> {
     wait_for_report(context, cluster, timeout, |report| done(report))
 }
 
@@ -86,8 +85,8 @@ pub fn wait_for_report(
     context: &Context,
     cluster: &LocalCluster,
     timeout: Duration,
-    done: impl Fn(&ClusterReport) -> bool,
-) -> Result<ClusterReport, Failure> {
+    done: impl Fn(&ClusterView) -> bool,
+) -> Result<ClusterView, Failure> {
     let deadline = Instant::now() + timeout;
     // The first contact is repeated until the user's time limit, which may be much longer than this wait.
     let limit = context.global.timeout.map(|limit| limit.min(timeout));
@@ -116,28 +115,24 @@ fn ask_cluster<T>(
 
 /// Asks all members of the selected cluster once, for callers inside a runtime. It waits for silent members at most
 /// `wait`, and never longer than `status` does.
-pub async fn view_now(context: &Context, wait: Duration) -> Result<ClusterReport, Failure> {
+pub async fn view_now(context: &Context, wait: Duration) -> Result<ClusterView, Failure> {
     admin::even_stopped(context, async |admin| Ok(admin.report(wait.min(ANSWER_TIMEOUT), WitnessCheck::NOW).await))
         .await
 }
 
 /// Asks all members of the selected cluster once, with an existing client.
-pub async fn view_through(context: &Context, client: &mut Client) -> Result<ClusterReport, Failure> {
+pub async fn view_through(context: &Context, client: &mut Client) -> Result<ClusterView, Failure> {
     let target = selection::target(context)?;
     Ok(watch(context, None, false, &target, client).await)
 }
 
 /// Like `view_through`, but without data from disks. It waits for silent members at most `wait`.
-pub async fn view_within(context: &Context, client: &mut Client, wait: Duration) -> Result<ClusterReport, Failure> {
+pub async fn view_within(context: &Context, client: &mut Client, wait: Duration) -> Result<ClusterView, Failure> {
     Ok(admin::of_selected(context, client)?.report(wait, WitnessCheck::NOW_AND_THEN).await)
 }
 
 /// `view_within` for a decision that relies on the witness, so the voters check it now.
-pub async fn view_with_witness(
-    context: &Context,
-    client: &mut Client,
-    wait: Duration,
-) -> Result<ClusterReport, Failure> {
+pub async fn view_with_witness(context: &Context, client: &mut Client, wait: Duration) -> Result<ClusterView, Failure> {
     Ok(admin::of_selected(context, client)?.report(wait, WitnessCheck::NOW).await)
 }
 
@@ -148,7 +143,7 @@ pub async fn watch(
     checks_health: bool,
     target: &Target,
     client: &mut Client,
-) -> ClusterReport {
+) -> ClusterView {
     let mut admin = admin::of_cluster(context, target.cluster.clone(), client);
     let wanted = wanted.map(State::from);
     let mut report = if checks_health { admin.watch_for_check(wanted).await } else { admin.watch(wanted, false).await };
@@ -156,7 +151,7 @@ pub async fn watch(
     advise_local_replacement(context, &mut report, cluster);
     if !report.any_reachable() {
         report = admin.report_with(with_disks(context, cluster), ANSWER_TIMEOUT_WHILE_WAITING, WitnessCheck::NOW).await;
-        report.view.cluster.get_or_insert_with(|| cluster.name.clone());
+        report.cluster.get_or_insert_with(|| cluster.name.clone());
     }
 
     if report.members.iter().any(|member| !member.reachable) {
@@ -164,25 +159,19 @@ pub async fn watch(
     }
     let conflicts = selection::home(&context.environment).into_iter().flat_map(|home| Conflict::all(&home));
     for conflict in conflicts.filter(|conflict| conflict.cluster == cluster.name) {
-        let code = Code::WaitsForPeers.as_str();
-        report.view.problems.push(Problem::new(
-            code,
-            Severity::Error,
-            Some(&conflict.name),
-            conflict.reason,
-            CONFLICT_FIX,
-        ));
+        let code = Code::WaitsForPeers;
+        report.problems.push(Problem::new(code, Severity::Error, Some(&conflict.name), conflict.reason, CONFLICT_FIX));
     }
     report
 }
 
 /// Says what keeps a node down, in place of the advice to start it.
-fn explain_failure(context: &Context, report: &mut ClusterReport, cluster: &LocalCluster, node: &LocalNode) {
+fn explain_failure(context: &Context, report: &mut ClusterView, cluster: &LocalCluster, node: &LocalNode) {
     if !report.members.iter().any(|member| member.name == node.name && !member.reachable) {
         return;
     }
     if let Some(entry) = layout::FatalEntry::read(&node.directory) {
-        report.view.problems.push(raftctl_node::fatal_entry_problem(&node.name, &entry));
+        report.problems.push(raftctl_node::fatal_entry_problem(&node.name, &entry));
     }
     // The start of the node reports a note that cannot be read.
     let (reason, advice) = if let Ok(Some(because)) = layout::outdated(&node.directory) {
@@ -197,8 +186,8 @@ fn explain_failure(context: &Context, report: &mut ClusterReport, cluster: &Loca
         return;
     };
     let fix = context.printer.lines().wording().of(advice);
-    let silent = [Code::MemberSilent.as_str(), Code::LearnerSilent.as_str()];
-    let own = report.view.problems.iter_mut().filter(|problem| problem.node.as_ref() == Some(&node.name));
+    let silent = [Code::MemberSilent, Code::LearnerSilent];
+    let own = report.problems.iter_mut().filter(|problem| problem.node.as_ref() == Some(&node.name));
     for problem in own.filter(|problem| silent.contains(&problem.code)) {
         problem.message = format!("{} is down, and {reason}", node.name);
         problem.fix.clone_from(&fix);
@@ -206,9 +195,9 @@ fn explain_failure(context: &Context, report: &mut ClusterReport, cluster: &Loca
 }
 
 /// Completes the advice of a node that asks for its replacement, because a local cluster may have no cluster file.
-fn advise_local_replacement(context: &Context, report: &mut ClusterReport, cluster: &LocalCluster) {
+fn advise_local_replacement(context: &Context, report: &mut ClusterView, cluster: &LocalCluster) {
     const REPLACE: &str = "then replace the node: ";
-    for problem in &mut report.view.problems {
+    for problem in &mut report.problems {
         if let Some((first_step, _)) = problem.fix.split_once(REPLACE)
             && let Some(command) = problem.node.as_ref().and_then(|node| command_to_replace(cluster, node))
         {
@@ -242,16 +231,16 @@ pub fn silent(target: &Target) -> Vec<NodeId> {
 }
 
 /// The fields of `raftctl.status/v1`.
-pub fn document<'a>(context: &Context, report: &'a ClusterReport) -> impl Serialize + use<'a> {
-    let with_commands = |problem: &'a Problem| WithCommands {
-        value: problem,
-        commands: advised::commands(context.printer.lines(), &problem.fix),
-    };
-    report.with_problems(report.view.problems.iter().map(with_commands).collect::<Vec<_>>())
+pub fn document(context: &Context, report: &ClusterView) -> ClusterView {
+    let mut document = report.clone();
+    for problem in &mut document.problems {
+        problem.commands = Some(advised::commands(context.printer.lines(), &problem.fix));
+    }
+    document
 }
 
 /// Prints and flushes, because a failure to write the output matters more than the state of the cluster.
-pub fn print(context: &Context, report: &ClusterReport) -> Result<(), Failure> {
+pub fn print(context: &Context, report: &ClusterView) -> Result<(), Failure> {
     let printer = &context.printer;
     let view = report;
     if !printer.is_table() {
@@ -271,7 +260,7 @@ pub fn print(context: &Context, report: &ClusterReport) -> Result<(), Failure> {
 }
 
 /// A problem that only repeats a row of the table gets one line.
-fn print_problems(context: &Context, report: &ClusterReport) -> Result<(), Failure> {
+fn print_problems(context: &Context, report: &ClusterView) -> Result<(), Failure> {
     let printer = &context.printer;
     let repeats_row = |problem: &&Problem| {
         let is_row = |member: &MemberView| problem.message == format!("{} is {}", member.name, state(member));
@@ -284,8 +273,7 @@ fn print_problems(context: &Context, report: &ClusterReport) -> Result<(), Failu
         printer.line(format_args!("      try: {}", problem.fix))?;
     }
     // The usual advice for a cluster that takes no writes covers all of these nodes.
-    let is_covered =
-        report.judgement.fix.is_none() && others.iter().any(|problem| problem.kind() == ProblemKind::NotWritable);
+    let is_covered = report.judgement.fix.is_none() && others.iter().any(|problem| problem.code == Code::NotWritable);
     if in_table.is_empty() || is_covered {
         return Ok(());
     }
@@ -296,26 +284,26 @@ fn print_problems(context: &Context, report: &ClusterReport) -> Result<(), Failu
 }
 
 /// Whether `node` has a problem of one of these kinds.
-fn has_problem(view: &ClusterView, node: &str, kinds: &[ProblemKind]) -> bool {
-    view.problems.iter().any(|problem| problem.node.as_deref() == Some(node) && kinds.contains(&problem.kind()))
+fn has_problem(view: &ClusterView, node: &str, kinds: &[Code]) -> bool {
+    view.problems.iter().any(|problem| problem.node.as_deref() == Some(node) && kinds.contains(&problem.code))
 }
 
 /// Why voters do not count. Without `has_details`, it leaves out what the problems say.
-fn missing_voters(report: &ClusterReport, has_details: bool) -> Vec<String> {
-    const NOT_COUNTING: [ProblemKind; 6] = [
-        ProblemKind::MemberSilent,
-        ProblemKind::MemberPaused,
-        ProblemKind::MemberBehind,
-        ProblemKind::LinksCut,
-        ProblemKind::VoterLagging,
-        ProblemKind::AddressUnreachable,
+fn missing_voters(report: &ClusterView, has_details: bool) -> Vec<String> {
+    const NOT_COUNTING: [Code; 6] = [
+        Code::MemberSilent,
+        Code::MemberPaused,
+        Code::MemberBehind,
+        Code::LinksCut,
+        Code::VoterLagging,
+        Code::AddressUnreachable,
     ];
-    let is_new = |node: &str, kinds: &[ProblemKind]| has_details || !has_problem(report, node, kinds);
+    let is_new = |node: &str, kinds: &[Code]| has_details || !has_problem(report, node, kinds);
     let judgement = &report.judgement;
     let voters = judgement.voters.iter().filter(|voter| !voter.standing.counts() && is_new(&voter.name, &NOT_COUNTING));
     let pairs = judgement
         .disconnected()
-        .filter(|(one, other)| is_new(one, &[ProblemKind::LinksCut]) && is_new(other, &[ProblemKind::LinksCut]));
+        .filter(|(one, other)| is_new(one, &[Code::LinksCut]) && is_new(other, &[Code::LinksCut]));
     // Each voter reports only its own links, and an election needs those between the followers.
     let is_unasked = |name: &&str| report.members.iter().any(|one| one.name == *name && !one.reachable);
     let counted = judgement.voters.iter().filter(|voter| voter.standing.counts()).map(|voter| voter.name.as_str());
@@ -330,13 +318,13 @@ fn missing_voters(report: &ClusterReport, has_details: bool) -> Vec<String> {
 }
 
 /// `leader n1   term 2`
-pub fn leader_and_term(report: &ClusterReport) -> String {
+pub fn leader_and_term(report: &ClusterView) -> String {
     let term = report.term.map_or_else(|| "–".to_owned(), |term| term.to_string());
     format!("leader {}   term {term}", report.leader.as_deref().unwrap_or("none"))
 }
 
 /// `writable: yes   failure tolerance: 1`
-pub fn availability(report: &ClusterReport) -> String {
+pub fn availability(report: &ClusterView) -> String {
     let writes = match report.judgement.takes_writes {
         Some(true) => "yes",
         Some(false) => "no",
@@ -347,8 +335,8 @@ pub fn availability(report: &ClusterReport) -> String {
 }
 
 /// The summary in short lines, which fit a narrow terminal.
-fn summary(report: &ClusterReport, has_details: bool) -> Vec<String> {
-    let (view, judgement) = (&report.view, &report.judgement);
+fn summary(report: &ClusterView, has_details: bool) -> Vec<String> {
+    let (view, judgement) = (report, &report.judgement);
     let name = view.cluster.as_deref().unwrap_or("–");
     let lease = view.lease_ms.map_or_else(String::new, |lease_ms| format!("   lease reads: {lease_ms} ms"));
     let mut lines = vec![format!("cluster {name}   {}{lease}", leader_and_term(report)), availability(report)];
@@ -378,11 +366,10 @@ fn summary(report: &ClusterReport, has_details: bool) -> Vec<String> {
     }
     lines.extend(self_checks::lines(report, has_details));
     lines.extend(report.backup.iter().flat_map(backup_lines));
-    if !report.etcd.is_empty() {
-        let endpoints: Vec<&str> = report.etcd.values().map(String::as_str).collect();
+    let endpoints: Vec<&str> = report.members.iter().filter_map(|member| member.etcd.as_deref()).collect();
+    if !endpoints.is_empty() {
         lines.push(format!("etcd endpoints: {}", endpoints.join(",")));
-        let serves = |id: &str| report.etcd.keys().any(|serving| serving.0.to_string() == id);
-        let others = report.view.members.iter().filter(|member| member.reachable && !serves(&member.id));
+        let others = report.members.iter().filter(|member| member.reachable && member.etcd.is_none());
         let others: Vec<&str> = others.map(|member| member.name.as_str()).collect();
         if !others.is_empty() {
             lines.push(format!("etcd API: not reported by {}", others.join(" ")));
@@ -397,7 +384,7 @@ fn summary(report: &ClusterReport, has_details: bool) -> Vec<String> {
 }
 
 /// The line for members that offer an older entry version than their binary has, as during an open upgrade.
-fn held(report: &ClusterReport, own: Build<'_>) -> Option<String> {
+fn held(report: &ClusterView, own: Build<'_>) -> Option<String> {
     let members = report.members.iter().filter(|member| member.version.as_deref() == Some(own.version));
     let held = members.filter(|member| member.speaks.is_some_and(|speaks| speaks < ENTRY_VERSION_NEWEST));
     let names = held.map(|member| member.name.clone()).reduce(|all, one| format!("{all} {one}"))?;
@@ -406,11 +393,11 @@ fn held(report: &ClusterReport, own: Build<'_>) -> Option<String> {
 
 /// One line for each build, with the members that run it. Without `has_details`, there are none if all members that
 /// answer are known to run the build of this command.
-fn builds(report: &ClusterReport, own: Build<'_>, has_details: bool) -> Vec<String> {
+fn builds(report: &ClusterView, own: Build<'_>, has_details: bool) -> Vec<String> {
     let mut names: BTreeMap<Build<'_>, Vec<&str>> = BTreeMap::new();
     for member in &report.members {
         let Some(version) = &member.version else { continue };
-        let build = Build { version, id: report.builds.get(&member.id).map(String::as_str) };
+        let build = Build { version, id: member.build.as_deref() };
         names.entry(build).or_default().push(&member.name);
     }
     if !has_details && names.keys().all(|build| build.is_known_to_be(own)) {
@@ -429,7 +416,7 @@ fn members(view: &ClusterView, has_snapshots: bool) -> Table {
         let mut row = vec![
             Cell::from(member.name.as_str()),
             Cell::styled(state(member), state_style(member)),
-            Cell::from(member.role.as_deref().unwrap_or("–")),
+            Cell::from(member.role.map_or("–", MemberKind::word)),
             Cell::known(member.term),
             Cell::known(member.durable),
             Cell::known(member.commit),
@@ -448,9 +435,9 @@ fn members(view: &ClusterView, has_snapshots: bool) -> Table {
 /// `follower`, `follower (isolated)`, `paused`
 fn state(member: &MemberView) -> String {
     match member.fault {
-        Some("paused") if !member.reachable => "paused".to_owned(),
+        Some(MemberFault::Paused) if !member.reachable => "paused".to_owned(),
         Some(fault) => format!("{} ({fault})", member.state),
-        None => member.state.clone(),
+        None => member.state.to_string(),
     }
 }
 
@@ -464,7 +451,7 @@ fn snapshot_with_age(member: &MemberView, now: &str) -> Option<String> {
 }
 
 fn state_style(member: &MemberView) -> Style {
-    match member.state.as_str() {
+    match member.state.word() {
         "leader" => AnsiColor::Green.on_default().bold(),
         _ if !member.reachable => AnsiColor::Red.on_default(),
         _ => Style::new(),

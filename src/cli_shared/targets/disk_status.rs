@@ -4,6 +4,7 @@ use std::path::Path;
 
 use raftctl_client::view::{DiskMember, DiskView};
 use raftctl_inspect::stored_state::{self, StoredState};
+use raftctl_kv::api::MemberKind;
 use raftctl_raft::{Config, NodeId};
 use raftctl_storage::layout::NodeFile;
 
@@ -33,6 +34,6 @@ pub fn read_config(node: &Path, file: &NodeFile) -> (DiskView, Option<Config>) {
 }
 
 fn members(config: &Config) -> Vec<DiskMember> {
-    let role = |id| if config.is_voter(id) { "voter" } else { "learner" };
+    let role = |id| if config.is_voter(id) { MemberKind::Voter } else { MemberKind::Learner };
     config.members.iter().map(|member| DiskMember { id: member.id, role: role(member.id) }).collect()
 }

@@ -4,11 +4,9 @@
 //! and in a `Problem` is only text. This is the only code that reads such text for scripts.
 
 use clap::Command;
-use raftctl_diagnostic::advice::{Advice, Mention};
-use serde::Serialize;
+use raftctl_diagnostic::advice::{Advice, AdvisedCommand, CommandKind, Mention};
 
 use crate::base::facts::{self, Facts};
-use crate::base::failure::{AdvisedCommand, CommandKind};
 use crate::terminal::lines::{DRY_RUN, Lines, ON_OTHER_MACHINES};
 use crate::text::words;
 
@@ -35,14 +33,6 @@ const CONDITIONS: [&str; 2] = ["only if ", "only to "];
 
 /// How a text introduces a command for another machine.
 const ELSEWHERE: [&str; 2] = ["on that host: ", "on its machine: "];
-
-/// A value with the commands in its field `fix`.
-#[derive(Serialize)]
-pub struct WithCommands<T> {
-    #[serde(flatten)]
-    pub value: T,
-    pub commands: Vec<AdvisedCommand>,
-}
 
 /// The commands in an advice, in the order of its text.
 pub fn commands(lines: &Lines, advice: impl Into<Advice>) -> Vec<AdvisedCommand> {

@@ -1,10 +1,8 @@
 //! The continuous backup in a report.
 
-use std::collections::BTreeMap;
-
-use raftctl_kv::api::problems::{BACKUP_STALLED, Problem, Severity};
-use raftctl_kv::api::{NodeFacts, NodeStatus};
-use raftctl_raft::NodeId;
+use raftctl_diagnostic::Code;
+use raftctl_kv::api::NodeStatus;
+use raftctl_kv::api::problems::{Problem, Severity};
 use serde::Serialize;
 
 use super::Answers;
@@ -28,9 +26,9 @@ impl BackupView {
     /// How nodes verify an archive.
     pub const METHOD: &str = "state digest and log checksums";
 
-    pub(super) fn of(leader: Option<&NodeStatus>, facts: &BTreeMap<NodeId, NodeFacts>) -> Option<BackupView> {
-        let of_leader = leader.and_then(|leader| facts.get(&leader.id));
-        let archive = of_leader.into_iter().chain(facts.values()).find_map(|facts| facts.backup.as_ref())?;
+    /// By the first of these statuses that has a backup.
+    pub(super) fn of<'a>(mut statuses: impl Iterator<Item = &'a NodeStatus>) -> Option<BackupView> {
+        let archive = statuses.find_map(|status| status.backup.as_ref())?;
         let text = |ms: u64| Some(format!("{:.3}", jiff::Timestamp::from_millisecond(ms.try_into().ok()?).ok()?));
         Some(BackupView {
             address: archive.address.clone(),
@@ -43,15 +41,16 @@ impl BackupView {
     }
 
     /// A problem for each member that would not continue this archive as the leader.
-    pub(super) fn problems(&self, answers: &Answers, facts: &BTreeMap<NodeId, NodeFacts>) -> Vec<Problem> {
-        let address = |id| Some(&facts.get(&id)?.backup.as_ref()?.address);
+    pub(super) fn problems(&self, answers: &Answers) -> Vec<Problem> {
         let problem = |status: &NodeStatus| {
             let message = format!("the backup stops while {} leads: it lacks these backup settings", status.name);
-            let fix = "give it the same `backup:` section as the others, which needs raftctl 0.3.0 or newer; \
-                       see docs/operate/settings.md";
-            Problem::new(BACKUP_STALLED, Severity::Warning, Some(&status.name), message, fix)
+            let fix = "give it the same `backup:` section as the others; see docs/operate/settings.md";
+            Problem::new(Code::BackupStalled, Severity::Warning, Some(&status.name), message, fix)
         };
         let known = answers.iter().filter_map(|(_, status)| status.as_ref().ok());
-        known.filter(|status| address(status.id) != Some(&self.address)).map(problem).collect()
+        known
+            .filter(|status| status.backup.as_ref().is_none_or(|own| own.address != self.address))
+            .map(problem)
+            .collect()
     }
 }

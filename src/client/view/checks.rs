@@ -1,12 +1,7 @@
 //! The self-checks of the members in a report.
 
-use std::collections::BTreeMap;
-
-use raftctl_kv::api::{NodeFacts, NodeStatus};
-use raftctl_raft::NodeId;
+use raftctl_kv::api::NodeStatus;
 use serde::Serialize;
-
-use super::Answers;
 
 /// When a member last passed each check, and what it has repaired. Times are by its clock, in RFC 3339, UTC.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -24,13 +19,8 @@ pub struct ChecksView {
 }
 
 impl ChecksView {
-    pub(super) fn of_members(answers: &Answers, facts: &BTreeMap<NodeId, NodeFacts>) -> BTreeMap<String, ChecksView> {
-        let known = answers.iter().filter_map(|(_, status)| status.as_ref().ok());
-        known.filter_map(|one| Some((one.id.0.to_string(), ChecksView::of(one, facts.get(&one.id)?)?))).collect()
-    }
-
-    fn of(status: &NodeStatus, facts: &NodeFacts) -> Option<ChecksView> {
-        let checks = facts.checks.as_ref()?;
+    pub(super) fn of(status: &NodeStatus) -> Option<ChecksView> {
+        let checks = status.checks.as_ref()?;
         let text = |ms: u64| Some(jiff::Timestamp::from_second((ms / 1_000).try_into().ok()?).ok()?.to_string());
         let not_compared = status.members.iter().filter(|member| checks.not_compared.contains(&member.id));
         Some(ChecksView {

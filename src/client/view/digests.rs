@@ -24,7 +24,7 @@ impl ClusterView {
         let Some((member, digest)) = disputed.rev().max_by_key(|(_, digest)| votes(digest)) else { return Vec::new() };
         let problem = |node: Option<&str>, message: String, advice: &str| {
             let fix = wording.of((advice, raftctl("explain").with(Code::ReplicasDiffer)));
-            Problem::new(Code::ReplicasDiffer.as_str(), Severity::Error, node, message, fix)
+            Problem::new(Code::ReplicasDiffer, Severity::Error, node, message, fix)
         };
         let others = differing_from(digest);
         if self.voters.is_none_or(|voters| votes(digest) < majority(voters)) {

@@ -3,7 +3,7 @@
 //! One round of answers cannot show that. While clients write, a healthy member lacks the newest few entries, and so
 //! does a member that has just got stuck. A number of entries cannot tell them apart either, because it depends on the
 //! load. So a check notes the leader's commit index, and asks again until every member has applied that entry. A member
-//! keeps up if it does so within `ClusterReport::catch_up_time`. This needs only the status, so it works with nodes of
+//! keeps up if it does so within `ClusterView::catch_up_time`. This needs only the status, so it works with nodes of
 //! every version.
 
 use core::time::Duration;
@@ -11,10 +11,10 @@ use core::time::Duration;
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::judgement::standing;
 use raftctl_kv::api::problems::{Gate, Problem, Severity};
-use raftctl_kv::api::{MemberHealth, NodeFacts, NodeStatus, ProblemKind};
+use raftctl_kv::api::{MemberHealth, NodeStatus};
 use raftctl_raft::Index;
 
-use super::{ClusterReport, ClusterView, Evidence, MemberView};
+use super::{ClusterView, MemberView};
 
 /// Shortest time that a member gets to apply a committed entry.
 const CATCH_UP_TIME_MIN: Duration = Duration::from_secs(2);
@@ -29,7 +29,7 @@ impl ClusterView {
     /// Whether all members answer and are caught up, all future voters vote, and nothing is wrong.
     ///
     /// While clients write, members lack the newest entries. So a check asks again, with `Evidence::committed_earlier`,
-    /// as long as `ClusterReport::is_catching_up`, and at most for `ClusterReport::catch_up_time`.
+    /// as long as `ClusterView::is_catching_up`, and at most for `ClusterView::catch_up_time`.
     pub fn is_healthy(&self) -> bool {
         self.writable
             && self.members.iter().all(|member| member.reachable && member.lag == Some(0) && !member.rising)
@@ -56,7 +56,7 @@ impl ClusterView {
     }
 }
 
-impl ClusterReport {
+impl ClusterView {
     /// The leader's commit index, which later reports of the same check get as `Evidence::committed_earlier`.
     pub fn committed(&self) -> Option<Index> {
         let leader = self.members.iter().find(|member| Some(&member.name) == self.leader.as_ref())?;
@@ -69,9 +69,7 @@ impl ClusterReport {
             || self.judgement.voters.iter().any(|voter| voter.standing == MemberHealth::Behind);
         // A cluster does not count as writable while most of its voters are behind.
         let is_broken = |problem: &Problem| {
-            problem.severity == Severity::Error
-                && problem.blocks(Gate::Healthy)
-                && problem.kind() != ProblemKind::NotWritable
+            problem.severity == Severity::Error && problem.blocks(Gate::Healthy) && problem.code != Code::NotWritable
         };
         lacks_entries && self.members.iter().all(|member| member.reachable) && !self.problems.iter().any(is_broken)
     }
@@ -84,18 +82,17 @@ pub(super) fn catch_up_time(leader: Option<&NodeStatus>) -> Duration {
 
 /// The problem of a member that is far behind. A fast cluster commits many entries between two answers of one round.
 /// So the lag counts only if the leader confirms it, or if the member has many committed entries that it has not applied.
-pub(super) fn far_behind(member: &MemberView, leader: &NodeStatus, evidence: &Evidence) -> Option<Problem> {
+pub(super) fn far_behind(member: &MemberView, leader: &NodeStatus) -> Option<Problem> {
     let lag = member.lag.filter(|lag| *lag > LAG_NOTED)?;
     let id = leader.members.iter().find(|listed| listed.name == member.name)?.id;
-    let nothing = NodeFacts::default();
-    let stores_in_time = standing(leader, evidence.facts.get(&leader.id).unwrap_or(&nothing), id).counts();
+    let stores_in_time = standing(leader, id).counts();
     let unapplied = member.commit?.min(member.durable?).saturating_sub(member.applied?);
     if stores_in_time && unapplied <= LAG_NOTED {
         return None;
     }
     let message = format!("{} is {lag} entries behind", member.name);
     Some(Problem::new(
-        Code::MemberBehind.as_str(),
+        Code::MemberBehind,
         Severity::Warning,
         Some(&member.name),
         message,
@@ -108,9 +105,10 @@ mod tests {
     use std::collections::BTreeMap;
 
     use MemberHealth::{Behind, KeepsUp, Silent};
-    use raftctl_kv::api::MemberStatus;
+    use raftctl_kv::api::{MemberKind, MemberStatus, NodeState};
     use raftctl_raft::NodeId;
 
+    use super::super::Evidence;
     use super::*;
     use crate::Endpoint;
 
@@ -119,7 +117,7 @@ mod tests {
     struct Round {
         commit: u64,
         /// The role of n3, its last stored and applied entries, and the leader's opinion of it.
-        role: &'static str,
+        role: MemberKind,
         stored: u64,
         applied: u64,
         standing: MemberHealth,
@@ -133,18 +131,18 @@ mod tests {
     }
 
     fn voter(commit: u64, applied: u64, standing: MemberHealth) -> Round {
-        Round { commit, role: "voter", stored: applied, applied, standing }
+        Round { commit, role: MemberKind::Voter, stored: applied, applied, standing }
     }
 
     fn learner(commit: u64, applied: u64, standing: MemberHealth) -> Round {
-        Round { role: "learner", ..voter(commit, applied, standing) }
+        Round { role: MemberKind::Learner, ..voter(commit, applied, standing) }
     }
 
-    fn report(round: Round, committed_earlier: Option<Index>) -> ClusterReport {
+    fn report(round: Round, committed_earlier: Option<Index>) -> ClusterView {
         let member = |id: u64| MemberStatus {
             id: NodeId(id),
             name: format!("n{id}"),
-            role: if id == 3 { round.role } else { "voter" }.to_owned(),
+            role: if id == 3 { round.role } else { MemberKind::Voter },
             last_contact_ms: Some(0),
             ..MemberStatus::default()
         };
@@ -153,25 +151,23 @@ mod tests {
             let status = NodeStatus {
                 id: NodeId(id),
                 name: format!("n{id}"),
-                state: if id == 1 { "leader" } else { "follower" }.to_owned(),
+                state: if id == 1 { NodeState::Leader } else { NodeState::Follower },
                 leader: Some(NodeId(1)),
                 commit: stored,
                 durable: stored,
                 applied: Index(if id == 3 { round.applied } else { round.commit }),
                 quorum_contact: id == 1,
                 members: (1..=3).map(member).collect(),
+                standings: vec![(NodeId(1), KeepsUp), (NodeId(2), KeepsUp), (NodeId(3), round.standing)],
                 ..NodeStatus::default()
             };
             (Endpoint { id: NodeId(id), name: format!("n{id}"), address: format!("n{id}:7101") }, Ok(status))
         };
-        let mut facts = NodeFacts::default();
-        facts.standings = vec![(NodeId(1), KeepsUp), (NodeId(2), KeepsUp), (NodeId(3), round.standing)];
-        let facts = BTreeMap::from([(NodeId(1), facts)]);
-        let evidence = Evidence { facts, committed_earlier, ..Evidence::default() };
-        ClusterReport::of(&[1, 2, 3].map(answer), &evidence, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH)
+        let evidence = Evidence { committed_earlier, ..Evidence::default() };
+        ClusterView::of(&[1, 2, 3].map(answer), &evidence, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH)
     }
 
-    fn verdict(report: &ClusterReport) -> Verdict {
+    fn verdict(report: &ClusterView) -> Verdict {
         if report.is_healthy() {
             Verdict::Healthy
         } else if report.is_catching_up() {
@@ -215,7 +211,7 @@ mod tests {
             ("a voter that lacks few", voter(90_000, 89_000, Behind), false),
         ];
         for (case, round, expected) in cases {
-            let is_reported = report(round, None).problems.iter().any(|problem| problem.code == "E0705");
+            let is_reported = report(round, None).problems.iter().any(|problem| problem.code.as_str() == "E0705");
             assert_eq!(is_reported, expected, "{case}");
         }
     }

@@ -1,12 +1,9 @@
 //! The witness in the summary of a cluster: which of two voters can go on when the other is gone.
 
-use std::collections::BTreeMap;
-
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::judgement::Voter;
 use raftctl_kv::api::problems::{Problem, Severity};
-use raftctl_kv::api::{Judgement, NodeFacts, NodeStatus, WitnessFacts};
-use raftctl_raft::NodeId;
+use raftctl_kv::api::{Judgement, NodeStatus, WitnessFacts};
 use serde::Serialize;
 
 use super::{Answers, ClusterView};
@@ -37,15 +34,9 @@ pub struct WitnessView {
 }
 
 impl WitnessView {
-    pub(super) fn of(
-        answers: &Answers,
-        facts: &BTreeMap<NodeId, NodeFacts>,
-        view: &ClusterView,
-        judgement: &Judgement,
-    ) -> Option<WitnessView> {
+    pub(super) fn of(answers: &Answers, view: &ClusterView, judgement: &Judgement) -> Option<WitnessView> {
         let known = || answers.iter().filter_map(|(_, status)| status.as_ref().ok());
         let leader = known().filter(|status| status.is_leader()).max_by_key(|status| status.term);
-        let witness = |status: &NodeStatus| facts.get(&status.id)?.witness.as_ref();
         let newest = leader.and_then(witness).or_else(|| known().filter_map(witness).max_by_key(|one| one.version))?;
         let used = matches!(judgement.voter_sets.as_slice(), [voters] if voters.len() == 2);
         let voters = || judgement.voters.iter().filter(|_| used);
@@ -104,17 +95,19 @@ impl WitnessView {
     }
 }
 
+fn witness(status: &NodeStatus) -> Option<&WitnessFacts> {
+    status.witness.as_ref()
+}
+
 /// The problem that both voters work alone. The manual lists the mistakes that lead to that.
-pub(super) fn split_problem(answers: &Answers, facts: &BTreeMap<NodeId, NodeFacts>) -> Option<Problem> {
-    let is_alone = |status: &&NodeStatus| {
-        facts.get(&status.id).and_then(|facts| facts.witness.as_ref()).is_some_and(|one| one.is_alone)
-    };
+pub(super) fn split_problem(answers: &Answers) -> Option<Problem> {
+    let is_alone = |status: &&NodeStatus| status.witness.as_ref().is_some_and(|one| one.is_alone);
     let mut alone = answers.iter().filter_map(|(_, status)| status.as_ref().ok()).filter(is_alone);
     let (one, other) = (&alone.next()?.name, &alone.next()?.name);
     let message = format!("{one} and {other} both work alone, and each accepts writes that the other does not have");
     let fix =
         "stop both nodes, and copy their directories before they reach each other: the witness was copied or restored";
-    Some(Problem::new(Code::WitnessUnusable.as_str(), Severity::Error, None, message, fix))
+    Some(Problem::new(Code::WitnessUnusable, Severity::Error, None, message, fix))
 }
 
 /// Why a voter cannot be relied on to use the witness, by its own report.

@@ -23,7 +23,7 @@ impl ClusterView {
         let message = judgement.because.clone().unwrap_or_else(|| "no reachable node is the leader".to_owned());
         let voters = || self.members.iter().filter(|member| is_voter(member));
         let lacks_majority = voters().filter(|member| member.reachable).count() < majority(voters().count());
-        let is_down = |member: &MemberView| member.node_state() == NodeState::Down;
+        let is_down = |member: &MemberView| member.state == NodeState::Down;
         let is_full =
             |voter: &Voter| voter.standing == MemberHealth::DiskFull && Some(&voter.name) == self.leader.as_ref();
         let fix: Advice = if let Some(refused) = refused {
@@ -36,9 +36,9 @@ impl ClusterView {
             ("free up space on its disk, or let another node lead: ", raftctl("leader transfer")).into()
         } else if self.members.iter().any(is_down) {
             ("start the nodes that are down: ", raftctl("cluster start")).into()
-        } else if self.members.iter().any(|member| member.injected_fault() == Some(MemberFault::Paused)) {
+        } else if self.members.iter().any(|member| member.fault == Some(MemberFault::Paused)) {
             ("resume the paused nodes: ", raftctl("cluster resume")).into()
-        } else if self.members.iter().any(|member| member.injected_fault() == Some(MemberFault::Isolated)) {
+        } else if self.members.iter().any(|member| member.fault == Some(MemberFault::Isolated)) {
             ("restore the network links: ", raftctl("cluster heal")).into()
         } else if lacks_majority {
             "start the nodes that do not answer".into()
@@ -59,14 +59,14 @@ impl ClusterView {
             _ if self.may_have_hidden_majority() => (fix, "; ", hidden_majority()).into(),
             _ => (fix, "; if a majority is lost for good: ", raftctl("recover").with("--help")).into(),
         };
-        Some(Problem::new(Code::NotWritable.as_str(), Severity::Error, None, message, wording.of(fix)))
+        Some(Problem::new(Code::NotWritable, Severity::Error, None, message, wording.of(fix)))
     }
 
     /// Whether the voters that are silent for no known reason are a majority. They may work on the other side of a
     /// partition, and a recovery would then create a second cluster.
     fn may_have_hidden_majority(&self) -> bool {
         let voters = || self.members.iter().filter(|member| is_voter(member));
-        let is_unknown = |member: &&MemberView| !member.reachable && member.node_state() != NodeState::Down;
+        let is_unknown = |member: &&MemberView| !member.reachable && member.state != NodeState::Down;
         voters().filter(is_unknown).count() >= majority(voters().count())
     }
 }

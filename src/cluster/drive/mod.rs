@@ -7,7 +7,7 @@ pub mod quorum;
 
 use std::time::Duration;
 
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_diagnostic::Failure;
 
 use crate::inventory::Placement;
@@ -75,7 +75,7 @@ pub enum Event<'a> {
     Planned(&'a Plan),
     Warning(&'a Warning),
     /// The status at the end of a wait for health.
-    Status(&'a ClusterReport),
+    Status(&'a ClusterView),
     /// A node has failed with the new binary, so the goal is now a rollback.
     RollingBack,
 }

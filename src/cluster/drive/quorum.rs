@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_diagnostic::Failure;
 
 use super::{Backend, Event, Halt, hindered};
@@ -62,7 +62,7 @@ pub fn keeping_up(backend: &dyn Backend, hosts: &Observed) -> Result<Vec<String>
 /// Adds the running nodes that cannot repair themselves.
 pub(super) fn add_damaged(backend: &dyn Backend, observed: &mut Observed) -> Result<(), Failure> {
     let runs = |name: &str| observed.site(name).is_ok_and(|site| site.is_running());
-    let have_answered = |report: &ClusterReport| report.members.iter().all(|one| one.reachable || !runs(&one.name));
+    let have_answered = |report: &ClusterView| report.members.iter().all(|one| one.reachable || !runs(&one.name));
     match backend.operator().and_then(|operator| operator.watch(CONTACT_TIMEOUT, &have_answered)) {
         Ok(report) => observed.damaged.extend(safety::beyond_repair(&report)),
         Err(failure) if observed.leader.is_ok() => return Err(failure),
@@ -80,20 +80,20 @@ pub(super) fn check_health(backend: &dyn Backend, except: &[String]) -> Result<(
 }
 
 pub(super) fn wait(backend: &dyn Backend, condition: &Condition) -> Result<(), WorkError> {
-    let watch = |timeout, is_over: &dyn Fn(&ClusterReport) -> bool| -> Result<Box<ClusterReport>, WorkError> {
+    let watch = |timeout, is_over: &dyn Fn(&ClusterView) -> bool| -> Result<Box<ClusterView>, WorkError> {
         let operator = backend.operator()?;
         let report =
             operator.watch(operator.timeout_or(timeout), &|report| operator.is_interrupted() || is_over(report));
         check_interrupt(&*operator)?;
         report.map(Box::new).map_err(RequestFailed)
     };
-    let watch_service = |is_over: &dyn Fn(&ClusterReport) -> bool| {
+    let watch_service = |is_over: &dyn Fn(&ClusterView) -> bool| {
         let report = watch(HEALTHY_TIMEOUT, &|report| is_over(report) || safety::replacement(report).is_some())?;
         safety::replacement(&report).map(Failure::from).map_or(Ok(report), |failure| Err(RequestFailed(failure)))
     };
     match condition {
         Condition::Leader { running } => {
-            let is_lost = |report: &ClusterReport| report.quorum > Some(*running) && report.witness.is_none();
+            let is_lost = |report: &ClusterView| report.quorum > Some(*running) && report.witness.is_none();
             let report = watch(HEALTHY_TIMEOUT, &|report| report.leader.is_some() || is_lost(report))?;
             if report.leader.is_some() { Ok(()) } else { Err(WorkError::NotWritable(report)) }
         }

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use raftctl_kv::api::NodeFacts;
+use raftctl_kv::api::NodeStatus;
 
 use crate::inventory::Part;
 
@@ -88,14 +88,14 @@ pub(super) fn all() -> impl Iterator<Item = Measure> {
 }
 
 /// The secrets that follow from the facts of the remaining members.
-pub(super) fn stolen_secrets(members: &[NodeFacts]) -> Vec<StolenSecret> {
+pub(super) fn stolen_secrets(members: &[NodeStatus]) -> Vec<StolenSecret> {
     let warned = all().filter_map(|measure| if let Measure::Warn(kind) = measure { Some(kind) } else { None });
     let kinds: BTreeSet<SecretKind> = warned.collect();
     kinds.into_iter().filter_map(|kind| members.iter().find_map(|facts| kind.used_by(facts))).collect()
 }
 
 impl SecretKind {
-    fn used_by(self, member: &NodeFacts) -> Option<StolenSecret> {
+    fn used_by(self, member: &NodeStatus) -> Option<StolenSecret> {
         match self {
             SecretKind::Backup => {
                 member.backup.as_ref().map(|archive| StolenSecret::Backup { address: archive.address.clone() })
@@ -148,12 +148,12 @@ mod tests {
 
     #[test]
     fn a_secret_is_named_if_any_member_reports_its_use() {
-        let kinds = |members: &[NodeFacts]| stolen_secrets(members).iter().map(StolenSecret::kind).collect::<Vec<_>>();
-        let mut facts = NodeFacts::default();
+        let kinds = |members: &[NodeStatus]| stolen_secrets(members).iter().map(StolenSecret::kind).collect::<Vec<_>>();
+        let mut facts = NodeStatus::default();
         assert!(kinds(&[facts.clone()]).is_empty());
         facts.backup = Some(ArchiveFacts::default());
         facts.witness = Some(WitnessFacts::default());
         facts.etcd_auth = true;
-        assert_eq!(kinds(&[NodeFacts::default(), facts]), ["backup", "witness", "etcd_passwords"]);
+        assert_eq!(kinds(&[NodeStatus::default(), facts]), ["backup", "witness", "etcd_passwords"]);
     }
 }

@@ -7,7 +7,7 @@ use raftctl_admin::certificates::rotation::{POLL_INTERVAL, STATUS_TIMEOUT};
 use raftctl_admin::certificates::{Access, Session};
 use raftctl_diagnostic::Failure;
 use raftctl_diagnostic::advice::raftctl;
-use raftctl_kv::api::NodeFacts;
+use raftctl_kv::api::NodeStatus;
 use raftctl_kv::api::clients::KnownClient;
 use raftctl_raft::Member;
 use raftctl_transport::identity::Declarations;
@@ -20,8 +20,6 @@ pub struct Survey {
     pub members: Vec<Member>,
     /// Certificates of `client_ca` and passwords do not depend on the CA, so they outlast the lock-out.
     pub declarations: Declarations,
-    /// Members whose version does not report whether they have a shared secret.
-    pub unreported: Vec<String>,
     /// The known clients, except the one that the rotation renews. The members forget them with the old CA.
     pub locked_out: Vec<KnownClient>,
     /// Reasons why `locked_out` may be incomplete.
@@ -41,8 +39,6 @@ enum Readiness {
     Silent,
     /// It has a shared secret that is not known to be the new one.
     OtherSecret,
-    /// Its version does not report whether it has a shared secret.
-    Unreported,
 }
 
 /// Surveys the cluster, once all members answer and none has another secret than the one with this fingerprint.
@@ -52,14 +48,13 @@ pub async fn survey(
     on_event: &dyn Fn(TheftEvent<'_>),
 ) -> Result<Survey, Failure> {
     let mut session = Session::open(access).await?;
-    let members = wait_until_ready(&mut session, fingerprint, on_event).await?;
-    let facts: Vec<NodeFacts> = session.admin().client().facts().into_values().collect();
+    wait_until_ready(&mut session, fingerprint, on_event).await?;
+    let facts: Vec<NodeStatus> = session.admin().client().statuses().into_values().collect();
     let known = session.known_clients().await;
     let own_serial = &session.own.facts().serial;
     let survey = Survey {
         members: session.view.config.members.clone(),
         declarations: Declarations::of(&session.view.config),
-        unreported: names_with(&members, Readiness::Unreported),
         locked_out: known.clients.into_iter().filter(|client| client.serial != *own_serial).collect(),
         gaps: known.gaps,
         inherited_hosts: known.inherited_hosts,
@@ -75,20 +70,18 @@ async fn wait_until_ready(
     session: &mut Session<'_, impl Access>,
     fingerprint: Option<&str>,
     on_event: &dyn Fn(TheftEvent<'_>),
-) -> Result<Vec<(String, Readiness)>, Failure> {
+) -> Result<(), Failure> {
     let deadline = Instant::now() + session.admin().timeout_or(TIMEOUT);
     let mut announced = Vec::new();
     loop {
         let statuses = session.admin().client().status_of_all(&[], STATUS_TIMEOUT).await;
-        let facts = session.admin().client().facts();
         let mut members = Vec::new();
         for (node, status) in statuses {
-            let reported = status.is_ok().then(|| facts.get(&node.id).cloned().unwrap_or_default());
-            members.push((session.view.name(node.id), readiness(reported.as_ref(), fingerprint)));
+            members.push((session.view.name(node.id), readiness(status.as_ref().ok(), fingerprint)));
         }
         let awaited = awaited_members(&members, fingerprint.is_some())?;
         if awaited.is_empty() {
-            return Ok(members);
+            return Ok(());
         }
         if Instant::now() >= deadline {
             let fix = ("replace the secret there; ", raftctl("cert show"), " lists the fingerprint on each node");
@@ -137,16 +130,11 @@ fn names_with(members: &[(String, Readiness)], wanted: Readiness) -> Vec<String>
     members.iter().filter(|(_, readiness)| *readiness == wanted).map(|(name, _)| name.clone()).collect()
 }
 
-/// `facts`: none if the member does not answer. `fingerprint`: that of the new secret.
-fn readiness(facts: Option<&NodeFacts>, fingerprint: Option<&str>) -> Readiness {
-    let Some(facts) = facts else { return Readiness::Silent };
-    match facts.has_secret {
-        None => Readiness::Unreported,
-        Some(true) if fingerprint.is_none() || facts.secret_fingerprint.as_deref() != fingerprint => {
-            Readiness::OtherSecret
-        }
-        Some(_) => Readiness::Ready,
-    }
+/// `status`: none if the member does not answer. `fingerprint`: that of the new secret.
+fn readiness(status: Option<&NodeStatus>, fingerprint: Option<&str>) -> Readiness {
+    let Some(status) = status else { return Readiness::Silent };
+    let has_other = fingerprint.is_none() || status.secret_fingerprint.as_deref() != fingerprint;
+    if status.has_secret && has_other { Readiness::OtherSecret } else { Readiness::Ready }
 }
 
 #[cfg(test)]
@@ -156,16 +144,15 @@ mod tests {
     #[test]
     fn a_member_is_ready_only_if_it_reports_the_new_secret_or_that_it_has_none() {
         let judged = |has_secret, reported: Option<&str>, wanted| {
-            let mut facts = NodeFacts::default();
+            let mut facts = NodeStatus::default();
             (facts.has_secret, facts.secret_fingerprint) = (has_secret, reported.map(str::to_owned));
             readiness(Some(&facts), wanted)
         };
-        assert_eq!(judged(Some(false), None, None), Readiness::Ready);
-        assert_eq!(judged(Some(true), Some("new"), Some("new")), Readiness::Ready);
+        assert_eq!(judged(false, None, None), Readiness::Ready);
+        assert_eq!(judged(true, Some("new"), Some("new")), Readiness::Ready);
         for (reported, wanted) in [(Some("old"), Some("new")), (Some("old"), None), (None, Some("new")), (None, None)] {
-            assert_eq!(judged(Some(true), reported, wanted), Readiness::OtherSecret);
+            assert_eq!(judged(true, reported, wanted), Readiness::OtherSecret);
         }
-        assert_eq!(judged(None, None, Some("new")), Readiness::Unreported);
         assert_eq!(readiness(None, None), Readiness::Silent);
     }
 
@@ -175,7 +162,6 @@ mod tests {
             let members = [("n1".to_owned(), Readiness::OtherSecret), ("n2".to_owned(), second)];
             awaited_members(&members, has_new_secret).map_err(|failure| failure.cause.unwrap())
         };
-        assert_eq!(awaited(Readiness::Unreported, true).unwrap(), ["n1"]);
         assert_eq!(awaited(Readiness::Ready, false).unwrap_err(), "whoever has the shared secret can join through n1");
         assert_eq!(awaited(Readiness::Silent, false).unwrap_err(), "these members do not answer: n2");
     }

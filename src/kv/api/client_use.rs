@@ -1,8 +1,10 @@
 //! Decides from the known connections whether a client still depends on a certificate.
 
+use raftctl_diagnostic::Code;
+
 use super::clients::{KnownClient, KnownClients, REPLACED_KEPT_S};
 use super::expiries::{CLIENT_NOTICE_S, Expiry, ExpiryKind, Renewal};
-use super::problems::{CLIENT_EXPIRES, Problem, Severity};
+use super::problems::{Problem, Severity};
 
 /// Time that Kubernetes may take to bring a renewed Secret into a pod.
 const SECRET_DELAY_S: i64 = 120;
@@ -137,7 +139,7 @@ impl KnownClients {
         let message =
             format!("client {} is connected with an expired certificate, and has shown no later one", client.name);
         let fix = "check that its files are renewed, and that the program reads them for each new connection";
-        Some(Problem::new(CLIENT_EXPIRES, Severity::Info, None, message, fix))
+        Some(Problem::new(Code::KnownClientExpiring, Severity::Info, None, message, fix))
     }
 
     /// Whether the files of this client have a later certificate.

@@ -1,9 +1,9 @@
-//! The common words of metrics, logs and errors: the kind of a request, and the stable code of its answer. `raftctl
+//! The common words of metrics, logs and errors: the stable code of an answer. `raftctl
 //! explain CODE` explains a code.
 
 use raftctl_diagnostic::Code;
 
-use super::{Answer, ChangeProblem, Refused, RequestBody};
+use super::{Answer, ChangeProblem, Refused};
 use crate::state_machine::Outcome;
 
 /// Beginning of the reason with which a leader refuses writes that need memory. Clients recognize such a refusal by it:
@@ -52,22 +52,6 @@ const fn starts_with(text: &str, start: &str) -> bool {
         at += 1;
     }
     at == start.len()
-}
-
-impl RequestBody {
-    /// The kind of the request, in one word.
-    pub const fn kind(&self) -> &'static str {
-        match self {
-            RequestBody::Write(_) | RequestBody::Traced(_) => "write",
-            RequestBody::Read { .. } => "read",
-            RequestBody::Watch { .. } => "watch",
-            RequestBody::Status | RequestBody::Metrics => "status",
-            RequestBody::Snapshot { .. } | RequestBody::SnapshotPart { .. } => "snapshot",
-            RequestBody::Transfer { .. } => "transfer",
-            RequestBody::Cut { .. } | RequestBody::Heal { .. } => "cut",
-            RequestBody::Administer(_) => "administration",
-        }
-    }
 }
 
 impl Answer {

@@ -216,11 +216,9 @@ pub fn client_advice(client: &KnownClient, is_renewed: bool, is_key_external: bo
         .into()
 }
 
-/// One problem for each code and node, about the certificate that expires first. They are warnings, because the commands
-/// of version 0.4 wait until a cluster has no errors.
+/// One problem for each code and node, about the certificate that expires first.
 pub fn problems(list: &[Expiry], now_s: i64) -> Vec<Problem> {
-    let group =
-        |expiry: &Expiry| (expiry.kind.code().as_str(), (expiry.kind == ExpiryKind::Node).then(|| expiry.name.clone()));
+    let group = |expiry: &Expiry| (expiry.kind.code(), (expiry.kind == ExpiryKind::Node).then(|| expiry.name.clone()));
     let mut due: Vec<&Expiry> = list.iter().filter(|expiry| expiry.is_problem(now_s)).collect();
     due.sort_by_key(|expiry| (group(expiry), expiry.expires_s));
     let problem = |expiries: &[&Expiry]| {

@@ -1,59 +1,6 @@
-//! The facts that a node reports in addition to its `NodeStatus`. Programs build and destructure that struct
-//! completely, so it cannot get new fields; this one can.
+//! The parts of a `NodeStatus` about self-checks, logs, the backup, the witness and the program.
 
-use raftctl_raft::{Index, LogId, NodeId, Settings};
-
-use super::InjectedFaults;
-use super::judgement::MemberHealth;
-use super::problems::Problem;
-
-/// Comes with every status. Empty from nodes that are too old to send it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct NodeFacts {
-    /// Problems of this node or of another member that are not visible in its status. `status` shows them unchanged,
-    /// and metrics have their codes.
-    pub problems: Vec<Problem>,
-    /// The voters of the configuration in force: two sets while it is joint, and a majority of each is needed.
-    pub voter_sets: Vec<Vec<NodeId>>,
-    /// As leader: the health of every member, its own included.
-    pub standings: Vec<(NodeId, MemberHealth)>,
-    /// Members that this node has no connection with, or only a link that is cut.
-    pub apart_from: Vec<NodeId>,
-    /// Free disk space that the node needs to accept new entries.
-    pub disk_needed_bytes: Option<u64>,
-    /// The settings of the cluster in force at this node, and the configuration entry that carries them.
-    pub settings: Option<(Settings, LogId)>,
-    /// Address at which it serves programs written for etcd.
-    pub etcd: Option<String>,
-    /// Faults that a user has injected: slow or lossy links, and a slow disk.
-    pub faults: InjectedFaults,
-    /// Whether programs written for etcd need a user and a password.
-    pub etcd_auth: bool,
-    /// The node's copy of the user's program; none if the node runs none.
-    pub program: Option<ProgramFacts>,
-    /// The witness with which one of two voters can go on alone; none if the cluster has none.
-    pub witness: Option<WitnessFacts>,
-    /// The earliest state to which the node's logs lead back.
-    pub oldest_state: Option<OldestState>,
-    /// The continuous backup; none if the node has no such settings.
-    pub backup: Option<ArchiveFacts>,
-    /// The time of the node's clock, in milliseconds since 1970.
-    pub clock_ms: Option<u64>,
-    /// The id of the node's executable, which tells apart two builds of one version.
-    pub build: Option<String>,
-    /// Whether the node admits peers that know its shared secret; none if it is too old to say.
-    pub has_secret: Option<bool>,
-    /// Identifies that secret without revealing it; none if the node cannot read one.
-    pub secret_fingerprint: Option<String>,
-    /// Whether `problems` covers certificates that expire. For an older node, the reader judges the dates in its status.
-    pub reports_expiries: bool,
-    /// Number of connections of raftctl's own clients; zero if the node is too old to say.
-    pub clients: u32,
-    /// The checks of the node's own state; none if it is too old to make them.
-    pub checks: Option<CheckFacts>,
-    /// Whether the admin keeps the CA key offline; false if the node is too old to say.
-    pub has_external_ca: bool,
-}
+use raftctl_raft::{Index, NodeId};
 
 /// When a node last passed each check, in milliseconds since 1970, and what it has repaired.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -119,7 +66,7 @@ pub struct WitnessFacts {
     /// Why this node cannot use the witness.
     pub problem: Option<String>,
     /// Time since the last request to the witness ended. This and `open_ms` are none if the node does not use the
-    /// witness, or is too old to check it on request.
+    /// witness.
     pub age_ms: Option<u64>,
     /// Time for which a check has been under way.
     pub open_ms: Option<u64>,
@@ -143,7 +90,7 @@ impl WitnessFacts {
         self.open_ms.is_some_and(|open_ms| open_ms > self.read_ms.saturating_mul(2).saturating_add(Self::DELAY_MAX_MS))
     }
 
-    /// Whether the node checks the witness when a client asks for that.
+    /// Whether the node uses the witness, and so checks it when a client asks for that.
     pub fn checks_on_request(&self) -> bool {
         self.age_ms.is_some() || self.open_ms.is_some()
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::CutLinks;
+use super::{CutLinks, MemberFault};
 
 /// Longest delay of a message or a write. Connections do not survive a much longer one, so that would be a cut link.
 pub const FAULT_DELAY_MAX: Duration = Duration::from_secs(2);
@@ -42,9 +42,10 @@ impl InjectedFaults {
     }
 
     /// The word of the most noticeable fault, as in simulations; none without a fault.
-    pub fn word(&self) -> Option<&'static str> {
-        let words = [(self.has_late(), "late"), (self.has_loss(), "loss"), (!self.slow_disk.is_zero(), "slow-disk")];
-        words.into_iter().find_map(|(is_there, word)| is_there.then_some(word))
+    pub fn first(&self) -> Option<MemberFault> {
+        use MemberFault::{Late, Loss, SlowDisk};
+        let all = [(self.has_late(), Late), (self.has_loss(), Loss), (!self.slow_disk.is_zero(), SlowDisk)];
+        all.into_iter().find_map(|(is_there, fault)| is_there.then_some(fault))
     }
 
     /// All faults, as in `its messages are 80 ms late, and 2 % of its packets are lost`.

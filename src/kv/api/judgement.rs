@@ -6,16 +6,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftctl_diagnostic::Code;
 use raftctl_raft::NodeId;
 use raftctl_raft::quorum::{is_pair_with, majority};
 use serde::{Serialize, Serializer};
 
+use super::NodeStatus;
 use super::problems::{Gate, Problem, Severity};
-use super::{HEARD_TIMEOUTS, NodeFacts, NodeStatus, ProblemKind};
-
-/// Number of missing entries above which a member counts as lagging, if the leader is too old to report which members
-/// keep up.
-const LAG_MAX: u64 = 1_000;
 
 /// The health of a member from the leader's view: whether commits could depend on it if others were gone.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
@@ -128,14 +125,14 @@ pub fn spare(voter_sets: &[Vec<NodeId>], counts: impl Fn(NodeId) -> bool) -> Opt
 
 impl Known {
     /// Takes in the facts that a member reports about itself and its links.
-    pub fn hear(&mut self, status: &NodeStatus, facts: &NodeFacts) {
-        if status.node_state() == super::NodeState::Recovering {
+    pub fn hear(&mut self, status: &NodeStatus) {
+        if status.state == super::NodeState::Recovering {
             self.against.insert(status.id, MemberHealth::Recovering);
         } else if status.disk_low {
             self.against.insert(status.id, MemberHealth::DiskFull);
         }
         let cut = status.cut.from.iter().chain(&status.cut.to);
-        facts.apart_from.iter().chain(cut).for_each(|other| self.part(status.id, *other));
+        status.apart_from.iter().chain(cut).for_each(|other| self.part(status.id, *other));
     }
 
     /// Notes that two members cannot talk to each other.
@@ -145,32 +142,32 @@ impl Known {
 }
 
 impl Judgement {
-    /// The judgement with the leader's status and facts.
-    pub fn by_leader(status: &NodeStatus, facts: &NodeFacts, known: &Known) -> Judgement {
+    /// The judgement with the leader's status.
+    pub fn by_leader(status: &NodeStatus, known: &Known) -> Judgement {
         let leader = status.name.as_str();
         let stands = |id: NodeId| {
             let own = (id == status.id && status.disk_low).then_some(MemberHealth::DiskFull);
-            known.against.get(&id).copied().or(own).unwrap_or_else(|| standing(status, facts, id))
+            known.against.get(&id).copied().or(own).unwrap_or_else(|| standing(status, id))
         };
-        let mut judged = Judgement::of_voters(status, facts, stands);
+        let mut judged = Judgement::of_voters(status, stands);
         judged.apart.clone_from(&known.apart);
         // The right to go on alone commits nothing: the leader must have used it. Beside a voter with a full disk, it does
         // that only for the next write.
         let is_beside_full =
             judged.voters.iter().any(|voter| voter.id != status.id && voter.standing == MemberHealth::DiskFull);
         let is_alone =
-            facts.witness.as_ref().is_some_and(|witness| witness.is_alone || is_beside_full && witness.is_usable());
+            status.witness.as_ref().is_some_and(|witness| witness.is_alone || is_beside_full && witness.is_usable());
         let is_quorum = |counts: fn(MemberHealth) -> bool| {
             let counts = |id| counts(judged.standing(id));
             if is_alone { judged.spare(counts) } else { spare(&judged.voter_sets, counts) }.is_some()
         };
         let (commits, heard) = (is_quorum(MemberHealth::counts), is_quorum(MemberHealth::is_in_touch));
         let spare = judged.spare(|id| judged.standing(id).counts()).filter(|_| commits);
-        let short = facts
+        let short = status
             .problems
             .iter()
-            .find(|problem| problem.kind() == ProblemKind::MemoryShort && problem.severity == Severity::Error);
-        let refusal = refusal(status, facts);
+            .find(|problem| problem.code == Code::MemoryShort && problem.severity == Severity::Error);
+        let refusal = refusal(status);
         let because = if !status.quorum_contact {
             Some(format!("{leader} is the leader but has lost contact with a majority"))
         } else if status.disk_low {
@@ -199,15 +196,10 @@ impl Judgement {
 
     /// The judgement when no leader answers, by the newest status that there is. `is_idle` returns true for nodes that
     /// are known to neither lead nor follow.
-    pub fn without_leader(
-        newest: &NodeStatus,
-        facts: &NodeFacts,
-        known: &Known,
-        is_idle: impl Fn(NodeId) -> bool,
-    ) -> Judgement {
+    pub fn without_leader(newest: &NodeStatus, known: &Known, is_idle: impl Fn(NodeId) -> bool) -> Judgement {
         let mut judged =
-            Judgement::of_voters(newest, facts, |id| known.against.get(&id).copied().unwrap_or(MemberHealth::Unknown));
-        let witness = facts.witness.as_ref();
+            Judgement::of_voters(newest, |id| known.against.get(&id).copied().unwrap_or(MemberHealth::Unknown));
+        let witness = newest.witness.as_ref();
         // A node that cannot read the witness does not know whether the other voter has gone on alone.
         let rest = match witness.is_some_and(|witness| !witness.is_usable()) {
             true => Judgement { alone: judged.voter_sets.concat(), ..judged.clone() }.spare(|id| !is_idle(id)),
@@ -262,14 +254,14 @@ impl Judgement {
         Judgement { takes_writes: Some(false), takes_reads: Some(false), can_lose: Some(0), ..self }
     }
 
-    fn of_voters(status: &NodeStatus, facts: &NodeFacts, standing: impl Fn(NodeId) -> MemberHealth) -> Judgement {
+    fn of_voters(status: &NodeStatus, standing: impl Fn(NodeId) -> MemberHealth) -> Judgement {
         let members = || status.members.iter().filter(|member| member.is_voter());
         let voters = members().map(|one| Voter { id: one.id, name: one.name.clone(), standing: standing(one.id) });
-        let voter_sets = match facts.voter_sets.is_empty() {
+        let voter_sets = match status.voter_sets.is_empty() {
             true => vec![members().map(|one| one.id).collect()],
-            false => facts.voter_sets.clone(),
+            false => status.voter_sets.clone(),
         };
-        let alone = facts.witness.as_ref().map_or_else(Vec::new, |witness| match witness.owner {
+        let alone = status.witness.as_ref().map_or_else(Vec::new, |witness| match witness.owner {
             _ if witness.is_alone => vec![status.id],
             _ if !witness.is_usable() => Vec::new(),
             Some(owner) => vec![owner],
@@ -285,8 +277,8 @@ impl Judgement {
     }
 
     /// Notes from the report of a member whether it refuses reads and writes.
-    pub fn note_refusal(&mut self, status: &NodeStatus, facts: &NodeFacts) {
-        if refusal(status, facts).is_some() {
+    pub fn note_refusal(&mut self, status: &NodeStatus) {
+        if refusal(status).is_some() {
             self.refusing.insert(status.id);
             self.recount();
         }
@@ -365,55 +357,37 @@ impl Judgement {
 }
 
 /// The problem because of which a node serves nothing.
-fn refusal<'a>(status: &NodeStatus, facts: &'a NodeFacts) -> Option<&'a Problem> {
-    facts.problems.iter().find(|problem| problem.blocks_at(Gate::Permit, &status.name))
+fn refusal(status: &NodeStatus) -> Option<&Problem> {
+    status.problems.iter().find(|problem| problem.blocks_at(Gate::Permit, &status.name))
 }
 
-/// The health of a member, as its leader reports it. For a leader that is too old to report it, it is computed from
-/// that leader's status.
-pub fn standing(leader: &NodeStatus, facts: &NodeFacts, id: NodeId) -> MemberHealth {
-    if let Some((_, standing)) = facts.standings.iter().find(|(member, _)| *member == id) {
-        return *standing;
-    }
-    let Some(member) = leader.members.iter().find(|member| member.id == id) else { return MemberHealth::Unknown };
-    let timeout_ms = u64::from(HEARD_TIMEOUTS) * leader.election_timeout_ms;
-    match (member.last_contact_ms, member.matched) {
-        _ if id == leader.id => MemberHealth::KeepsUp,
-        (None, _) => MemberHealth::Silent,
-        (Some(age_ms), _) if age_ms > timeout_ms => MemberHealth::Silent,
-        (_, Some(matched)) if matched.0 + LAG_MAX >= leader.commit.0 => MemberHealth::KeepsUp,
-        (_, Some(_)) => MemberHealth::Behind,
-        (_, None) => MemberHealth::Unknown,
-    }
+/// The health of a member, as its leader reports it.
+pub fn standing(leader: &NodeStatus, id: NodeId) -> MemberHealth {
+    leader.standings.iter().find(|(member, _)| *member == id).map_or(MemberHealth::Unknown, |(_, standing)| *standing)
 }
 
 #[cfg(test)]
 mod tests {
-    use raftctl_raft::Index;
-
     use super::*;
-    use crate::api::{MemberStatus, WitnessFacts};
+    use crate::api::{MemberKind, MemberStatus, WitnessFacts};
 
     /// Judges a cluster that n1 leads, with one voter for each of `standings`.
     fn judged(standings: &[MemberHealth], voter_sets: &[&[u64]], apart: &[(u64, u64)]) -> Judgement {
         let ids = || (1..=standings.len() as u64).map(NodeId);
         let member =
-            |id: NodeId| MemberStatus { id, name: id.to_string(), role: "voter".to_owned(), ..Default::default() };
+            |id: NodeId| MemberStatus { id, name: id.to_string(), role: MemberKind::Voter, ..Default::default() };
         let status = NodeStatus {
             id: NodeId(1),
             name: "n1".to_owned(),
             quorum_contact: true,
             members: ids().map(member).collect(),
-            ..NodeStatus::default()
-        };
-        let facts = NodeFacts {
             standings: ids().zip(standings.iter().copied()).collect(),
             voter_sets: voter_sets.iter().map(|set| set.iter().copied().map(NodeId).collect()).collect(),
-            ..NodeFacts::default()
+            ..NodeStatus::default()
         };
         let mut known = Known::default();
         apart.iter().for_each(|(one, other)| known.part(NodeId(*one), NodeId(*other)));
-        Judgement::by_leader(&status, &facts, &known)
+        Judgement::by_leader(&status, &known)
     }
 
     fn verdict(judged: &Judgement) -> (Option<bool>, Option<usize>) {
@@ -435,16 +409,16 @@ mod tests {
 
     #[test]
     fn one_of_two_voters_takes_writes_only_once_it_has_gone_on_alone() {
-        let member = |id| MemberStatus { id: NodeId(id), role: "voter".to_owned(), ..MemberStatus::default() };
+        let member = |id| MemberStatus { id: NodeId(id), role: MemberKind::Voter, ..MemberStatus::default() };
         let members = (1..=2).map(member).collect();
         let status = NodeStatus { id: NodeId(1), members, quorum_contact: true, ..NodeStatus::default() };
         let judged = |other, is_alone| {
-            let facts = NodeFacts {
+            let status = NodeStatus {
                 standings: vec![(NodeId(1), MemberHealth::KeepsUp), (NodeId(2), other)],
                 witness: Some(WitnessFacts { version: 1, is_alone, ..WitnessFacts::default() }),
-                ..NodeFacts::default()
+                ..status.clone()
             };
-            verdict(&Judgement::by_leader(&status, &facts, &Known::default()))
+            verdict(&Judgement::by_leader(&status, &Known::default()))
         };
         assert_eq!(judged(MemberHealth::KeepsUp, false), (Some(true), Some(1)));
         for other in [MemberHealth::Silent, MemberHealth::DiskFull, MemberHealth::Recovering] {
@@ -490,13 +464,7 @@ mod tests {
 
     #[test]
     fn a_leader_with_a_full_disk_takes_only_reads_and_one_without_a_majority_takes_nothing() {
-        let member = |id| MemberStatus {
-            id: NodeId(id),
-            role: "voter".to_owned(),
-            matched: Some(Index(9)),
-            last_contact_ms: Some(3),
-            ..MemberStatus::default()
-        };
+        let member = |id| MemberStatus { id: NodeId(id), role: MemberKind::Voter, ..MemberStatus::default() };
         let judged = |disk_low, quorum_contact| {
             let (name, members) = ("n1".to_owned(), (1..=3).map(member).collect());
             let (id, election_timeout_ms) = (NodeId(1), 500);
@@ -507,13 +475,13 @@ mod tests {
                 election_timeout_ms,
                 disk_low,
                 quorum_contact,
-                commit: Index(9),
+                standings: (1..=3).map(|id| (NodeId(id), MemberHealth::KeepsUp)).collect(),
                 ..NodeStatus::default()
             };
-            let judged = Judgement::by_leader(&status, &NodeFacts::default(), &Known::default());
+            let judged = Judgement::by_leader(&status, &Known::default());
             (judged.takes_writes, judged.takes_reads, judged.can_lose)
         };
-        assert_eq!(judged(false, true), (Some(true), Some(true), Some(1)), "the status is enough without the facts");
+        assert_eq!(judged(false, true), (Some(true), Some(true), Some(1)));
         assert_eq!(judged(true, true), (Some(false), Some(true), Some(0)));
         assert_eq!(judged(false, false), (Some(false), Some(false), Some(0)));
     }
@@ -523,7 +491,7 @@ mod tests {
         let member = |id: u64| MemberStatus {
             id: NodeId(id),
             name: format!("n{id}"),
-            role: "voter".to_owned(),
+            role: MemberKind::Voter,
             ..MemberStatus::default()
         };
         let status = NodeStatus {
@@ -533,9 +501,7 @@ mod tests {
             members: (1..=3).map(member).collect(),
             ..NodeStatus::default()
         };
-        let judged = |idle: &[u64]| {
-            Judgement::without_leader(&status, &NodeFacts::default(), &Known::default(), |id| idle.contains(&id.0))
-        };
+        let judged = |idle: &[u64]| Judgement::without_leader(&status, &Known::default(), |id| idle.contains(&id.0));
         let unknown = judged(&[]);
         assert_eq!((unknown.takes_writes, unknown.can_lose), (None, None));
         assert_eq!(unknown.because.as_deref(), Some("according to n2, n1 is the leader, but it does not answer here"));

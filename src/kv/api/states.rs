@@ -1,10 +1,11 @@
-//! The meaning of the words in a status. Programs read these fields as text, so their types cannot change. Code decides
-//! by the enums here, and only shows the words.
+//! The state of a node, and the kind and fault of a member. Messages, JSON and stories have them as words.
 
-use super::{MemberStatus, NodeStatus};
+use core::fmt;
+
+use serde::{Serialize, Serializer};
 
 /// What a node is at present.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum NodeState {
     Leader,
     Follower,
@@ -18,67 +19,88 @@ pub enum NodeState {
     /// It does not answer. No node reports this of itself.
     Unreachable,
     /// A state that only a later version knows.
+    #[default]
     Unknown,
 }
 
-impl NodeState {
-    /// The state that a word in a status or a story stands for.
-    pub fn from_word(word: &str) -> NodeState {
-        match word {
-            "leader" => NodeState::Leader,
-            "follower" => NodeState::Follower,
-            "pre-candidate" => NodeState::PreCandidate,
-            "candidate" => NodeState::Candidate,
-            "learner" => NodeState::Learner,
-            "recovering" => NodeState::Recovering,
-            "down" => NodeState::Down,
-            "unreachable" => NodeState::Unreachable,
-            _ => NodeState::Unknown,
-        }
-    }
-}
-
 /// Whether a member votes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum MemberKind {
     Voter,
     Learner,
     /// A kind that only a later version knows.
+    #[default]
     Unknown,
 }
 
-impl MemberKind {
-    /// The kind that the `role` of a member stands for.
-    pub fn from_word(word: &str) -> MemberKind {
-        match word {
-            "voter" => MemberKind::Voter,
-            "learner" => MemberKind::Learner,
-            _ => MemberKind::Unknown,
+/// A fault that a user has injected into a member on purpose.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MemberFault {
+    Paused,
+    /// Some or all of its links are cut.
+    Isolated,
+    Late,
+    Loss,
+    SlowDisk,
+}
+
+/// Gives each variant of an enum its word.
+macro_rules! words {
+    ($name:ident { $($variant:ident = $word:literal,)+ }) => {
+        impl $name {
+            pub const fn word(self) -> &'static str {
+                match self {
+                    $($name::$variant => $word,)+
+                }
+            }
+
+            pub fn from_word(word: &str) -> Option<$name> {
+                match word {
+                    $($word => Some($name::$variant),)+
+                    _ => None,
+                }
+            }
         }
-    }
+
+        impl fmt::Display for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.pad(self.word())
+            }
+        }
+
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_str(self.word())
+            }
+        }
+    };
 }
 
-impl NodeStatus {
-    /// The meaning of `state`.
-    pub fn node_state(&self) -> NodeState {
-        NodeState::from_word(&self.state)
-    }
+words! { NodeState {
+    Leader = "leader",
+    Follower = "follower",
+    PreCandidate = "pre-candidate",
+    Candidate = "candidate",
+    Learner = "learner",
+    Recovering = "recovering",
+    Down = "down",
+    Unreachable = "unreachable",
+    Unknown = "unknown",
+} }
 
-    pub fn is_leader(&self) -> bool {
-        self.node_state() == NodeState::Leader
-    }
-}
+words! { MemberKind {
+    Voter = "voter",
+    Learner = "learner",
+    Unknown = "unknown",
+} }
 
-impl MemberStatus {
-    /// The meaning of `role`.
-    pub fn kind(&self) -> MemberKind {
-        MemberKind::from_word(&self.role)
-    }
-
-    pub fn is_voter(&self) -> bool {
-        self.kind() == MemberKind::Voter
-    }
-}
+words! { MemberFault {
+    Paused = "paused",
+    Isolated = "isolated",
+    Late = "late",
+    Loss = "loss",
+    SlowDisk = "slow-disk",
+} }
 
 #[cfg(test)]
 mod tests {
@@ -89,7 +111,7 @@ mod tests {
 
     #[test]
     fn the_word_for_each_role_is_understood() {
-        let state = |role, is_learner| NodeState::from_word(role_word(role, is_learner));
+        let state = |role, is_learner| NodeState::from_word(role_word(role, is_learner)).unwrap();
         assert_eq!(state(Role::Leader, false), NodeState::Leader);
         assert_eq!(state(Role::Follower, false), NodeState::Follower);
         assert_eq!(state(Role::Follower, true), NodeState::Learner);

@@ -15,25 +15,18 @@ mod facts;
 mod messages;
 pub mod policy;
 mod query;
-pub mod released;
 mod status;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use prost::Message as _;
 
-use facts::{facts_from_message, facts_to_message};
-use messages::{AnswerMessage, RequestMessage, ResponseMessage};
+use messages::{RequestMessage, ResponseMessage};
 pub use query::{Question, decode_found, decode_page, decode_query, encode_found, encode_page, encode_query};
-
-use raftctl_raft::Index;
 
 use super::EntryError;
 use super::convert::Convert;
 use super::frame::{FRAME_LENGTH_BYTES, FrameError, append_frame};
-use crate::api::{
-    Answer, FaultRequest, FilePart, KEY_SIZE_MAX, NodeFacts, Reason, Refused, RequestBody, Response, SettingsChange,
-    StoryRequest,
-};
+use crate::api::{Answer, KEY_SIZE_MAX, Reason, Refused, Request, RequestBody, Response};
 
 /// Bit in the ids of the status requests by which a client follows the leader and the members. Before a node ends, it
 /// sends each such client one more status with this bit, without a request.
@@ -58,9 +51,9 @@ pub fn request_bytes_max(max_value_size: u64) -> u64 {
 }
 
 /// Approximate number of bytes that a request adds to the log.
-pub fn command_bytes(request: &WireRequest) -> usize {
+pub fn command_bytes(request: &Request) -> usize {
     match &request.ask {
-        WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) => command.len(),
+        RequestBody::Write(command) | RequestBody::Traced(command) => command.len(),
         _ => 0,
     }
 }
@@ -77,83 +70,12 @@ pub enum ClientError {
 /// Content of a frame from a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Arrived {
-    Request(WireRequest),
+    Request(Request),
     /// The node must refuse the request at once, for this reason. Its bytes are dropped already.
     Refused {
         id: u64,
         because: Refused,
     },
-}
-
-/// A request of any kind, as it travels from a client to a node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct WireRequest {
-    /// Chosen by the client. The response has the same one.
-    pub id: u64,
-    pub ask: WireAsk,
-}
-
-/// Everything that a client can ask a node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum WireAsk {
-    /// A request of the kinds in `RequestBody`. That type gets no new variants, because programs match on it: other
-    /// kinds of requests are variants here.
-    Plain(RequestBody),
-    /// A `Question` about the store, as `encode_query` has encoded it. Answered with `WireAnswer::Found`.
-    Query(Bytes),
-    /// Answered like a change of members, with `AdministrationAnswer::Changed`.
-    ChangeSettings(Box<SettingsChange>),
-    /// The address of the witness for two voters, or nothing to remove it. The leader first tests whether the witness
-    /// can be trusted, which may take seconds. Answered like `ChangeSettings`.
-    SetWitness(String),
-    /// Lets the node begin a check of the witness, unless it has just made one. Answered at once, with its status.
-    CheckWitness,
-    /// From the leader to another voter: replace the marker that the leader has written at this address. Answered like
-    /// `SetWitness`, with the configuration in force.
-    ProbeWitness { address: String, marker: u32 },
-    /// Answered with `WireAnswer::Story`.
-    Story(StoryRequest),
-    /// Answered with the links that are cut, as `RequestBody::Cut` is.
-    InjectFaults(Box<FaultRequest>),
-    /// Lets the node read the faults of clients. Answered with `WireAnswer::Found`, which has `ClientNames` as JSON.
-    ReadClientFaults,
-    /// Answered with `Answer::SnapshotPart`.
-    ReadFile(FilePart),
-    /// Answered with `WireAnswer::Found`, which has a `ClientReport` as JSON.
-    ListClients,
-    /// From one member to another: its `KnownClients` as JSON. Answered with an empty `WireAnswer::Found`.
-    ShareClients(Bytes),
-    /// A change of the declared clients, as JSON. Answered like `ChangeSettings`.
-    Declare(Bytes),
-    /// The marks and the revocations with which the cluster is kept, as JSON. Answered like `ChangeSettings`.
-    Keep(Bytes),
-}
-
-/// A response of any kind, as it travels from a node to a client.
-#[derive(Clone, Debug, PartialEq)]
-pub struct WireResponse {
-    pub id: u64,
-    pub answer: WireAnswer,
-    /// Sent with a status, unless the node is too old for it.
-    pub facts: Option<Box<NodeFacts>>,
-}
-
-/// Everything that a node can answer.
-#[derive(Clone, Debug, PartialEq)]
-pub enum WireAnswer {
-    /// An answer of the kinds in `Answer`. That type gets no new variants, because programs match on it: other kinds of
-    /// answers are variants here.
-    Plain(Answer),
-    /// The result of a query, as `encode_found` has encoded it. It takes all entries up to `at` into account.
-    Found { result: Vec<u8>, at: Index },
-    /// The events of a node as a text, which `story::Part` reads.
-    Story(String),
-}
-
-impl From<Response> for WireResponse {
-    fn from(Response { id, answer }: Response) -> WireResponse {
-        WireResponse { id, answer: WireAnswer::Plain(answer), facts: None }
-    }
 }
 
 /// Reads requests from a stream. It drops the bytes of a request that is too long as they arrive, and stores only how
@@ -207,7 +129,7 @@ impl RequestReader {
         buffer.advance(FRAME_LENGTH_BYTES + ID_BYTES);
         let body = buffer.split_to(length as usize - ID_BYTES).freeze();
         Ok(Some(match decode_ask(body) {
-            Ok(ask) => Arrived::Request(WireRequest { id, ask }),
+            Ok(ask) => Arrived::Request(Request { id, ask }),
             Err(because) => Arrived::Refused { id, because: Refused::Invalid { because } },
         }))
     }
@@ -234,36 +156,26 @@ impl RequestReader {
     }
 }
 
-/// Appends one request frame for a node that knows this version of the messages.
-pub fn encode_request(request: impl Into<WireRequest>, messages: u8, out: &mut BytesMut) {
-    let WireRequest { id, ask } = request.into();
-    let ask = if messages == released::VERSION { released::ask_for_node(ask) } else { ask };
+/// Appends one request frame.
+pub fn encode_request(Request { id, ask }: Request, out: &mut BytesMut) {
     put_message(id, &RequestMessage { ask: Some(ask.to_message()) }, out);
 }
 
-/// Appends one response frame for a client that knows this version of the messages.
-pub fn encode_response(response: impl Into<WireResponse>, messages: u8, out: &mut BytesMut) {
-    let WireResponse { id, mut answer, facts } = response.into();
-    if messages == released::VERSION {
-        answer = WireAnswer::Plain(released::answer_for_client(answer));
-    }
-    let reason = if let WireAnswer::Plain(Answer::Refused(refused)) = &answer { refused.reason() } else { None };
-    let mut answer = answer.to_message();
-    if let AnswerMessage::Status(status) = &mut answer {
-        status.facts = facts.map(|facts| Box::new(facts_to_message(*facts)));
-    }
-    put_message(id, &ResponseMessage { answer: Some(answer), reason: Reason::number(reason) }, out);
+/// Appends one response frame.
+pub fn encode_response(Response { id, answer }: Response, out: &mut BytesMut) {
+    let reason = if let Answer::Refused(refused) = &answer { refused.reason() } else { None };
+    put_message(id, &ResponseMessage { answer: Some(answer.to_message()), reason: Reason::number(reason) }, out);
 }
 
 /// Takes the next response from the front of `buffer`; none until all of it has arrived.
-pub fn split_response(buffer: &mut BytesMut) -> Result<Option<WireResponse>, ClientError> {
+pub fn split_response(buffer: &mut BytesMut) -> Result<Option<Response>, ClientError> {
     let Some(mut frame) = super::frame::split_frame(buffer, RESPONSE_FRAME_BYTES_MAX)? else {
         return Ok(None);
     };
     let length_bytes = frame.len() as u64;
     let id = frame.try_get_u64_le().map_err(|_| FrameError::TooShort { length_bytes })?;
-    let (answer, facts) = decode_answer(frame).map_err(|because| ClientError::Response { id, because })?;
-    Ok(Some(WireResponse { id, answer, facts }))
+    let answer = decode_answer(frame).map_err(|because| ClientError::Response { id, because })?;
+    Ok(Some(Response { id, answer }))
 }
 
 fn put_message(id: u64, message: &impl prost::Message, out: &mut BytesMut) {
@@ -273,30 +185,18 @@ fn put_message(id: u64, message: &impl prost::Message, out: &mut BytesMut) {
     });
 }
 
-fn decode_ask(body: Bytes) -> Result<WireAsk, String> {
+fn decode_ask(body: Bytes) -> Result<RequestBody, String> {
     let message = RequestMessage::decode(body).map_err(|error| error.to_string())?;
-    let ask = message.ask.ok_or(EntryError::UnknownCommand).and_then(WireAsk::from_message);
-    Ok(match ask.map_err(|error| unreadable("request", &error))? {
-        // A write of version 0.1 may be a query.
-        WireAsk::Plain(body) => released::ask_from_body(body),
-        ask => ask,
-    })
+    let ask = message.ask.ok_or(EntryError::UnknownCommand).and_then(RequestBody::from_message);
+    ask.map_err(|error| unreadable("request", &error))
 }
 
-fn decode_answer(body: Bytes) -> Result<(WireAnswer, Option<Box<NodeFacts>>), String> {
-    let mut message = ResponseMessage::decode(body).map_err(|error| error.to_string())?;
-    let facts = match &mut message.answer {
-        Some(AnswerMessage::Status(status)) => status.facts.take(),
-        _ => None,
-    };
-    let mut answer = message.answer.ok_or(EntryError::UnknownCommand).and_then(WireAnswer::from_message);
-    if let Ok(WireAnswer::Plain(Answer::Refused(Refused::Unavailable { because } | Refused::Denied { because }))) =
-        &mut answer
-    {
+fn decode_answer(body: Bytes) -> Result<Answer, String> {
+    let message = ResponseMessage::decode(body).map_err(|error| error.to_string())?;
+    let mut answer = message.answer.ok_or(EntryError::UnknownCommand).and_then(Answer::from_message);
+    if let Ok(Answer::Refused(Refused::Unavailable { because } | Refused::Denied { because })) = &mut answer {
         Reason::add_to(because, message.reason);
     }
-    let facts = facts.map(|facts| facts_from_message(*facts).map(Box::new)).transpose();
-    let answer = answer.and_then(|answer| Ok((answer, facts?)));
     answer.map_err(|error| unreadable("response", &error))
 }
 
@@ -312,15 +212,16 @@ mod tests {
     use core::time::Duration;
 
     use proptest::prelude::*;
-    use raftctl_raft::{LogId, NodeId, Term};
+    use raftctl_diagnostic::Code;
+    use raftctl_raft::{Index, LogId, NodeId, Term};
 
     use super::*;
     use crate::api::problems::{Problem, Severity};
     use crate::api::{
-        Administration, Consistency, CutLinks, Hint, InjectedFaults, Item, KeyChange, Keys, MemberStatus, NodeStatus,
-        Query, Request, State, StoryPlace, WriteTimings,
+        Administration, Consistency, CutLinks, FaultRequest, FilePart, Hint, InjectedFaults, Item, KeyChange, Keys,
+        MemberKind, MemberStatus, NodeState, NodeStatus, Query, SettingsChange, State, StoryPlace, StoryRequest,
+        WriteTimings,
     };
-    use crate::codec::frame::MESSAGES_VERSION;
     use crate::state_machine::{
         Branch, Current, Outcome, Rejection, StepOutcome, TransactionOutcome, TransactionRejection,
     };
@@ -386,7 +287,7 @@ mod tests {
             id: NodeId(1),
             name: text("n1"),
             address: text("h:1"),
-            role: text("voter"),
+            role: MemberKind::Voter,
             matched: Some(Index(0)),
             last_contact_ms: Some(5),
             rising: true,
@@ -396,7 +297,7 @@ mod tests {
             cluster_id: text("07"),
             name: text("n2"),
             id: NodeId(2),
-            state: text("leader"),
+            state: NodeState::Leader,
             term: Term(3),
             leader: Some(NodeId(1)),
             durable: Index(12),
@@ -433,6 +334,7 @@ mod tests {
             entry_version: 21,
             joint: true,
             authority_expires: Some(text("2028")),
+            ..facts::sample(faults())
         }
     }
 
@@ -516,38 +418,38 @@ mod tests {
     }
 
     /// Requests of every kind.
-    fn sent() -> impl Iterator<Item = WireRequest> {
+    fn sent() -> impl Iterator<Item = Request> {
         let after = StoryPlace { process: u64::MAX, number: 7 };
         let settings = raftctl_raft::Settings::default();
         let later = [
-            WireAsk::Query(Bytes::from_static(b"\x88\x01\x04")),
-            WireAsk::ChangeSettings(Box::new(SettingsChange::new(settings, Some(LogId::new(7, 2))))),
-            WireAsk::SetWitness("/mnt/share/raft".to_owned()),
-            WireAsk::CheckWitness,
-            WireAsk::ReadClientFaults,
-            WireAsk::ProbeWitness { address: "/mnt/share/raft".to_owned(), marker: 7 },
-            WireAsk::Story(StoryRequest::new(after, true, Duration::from_millis(1_500))),
-            WireAsk::InjectFaults(Box::new(FaultRequest::new(faults(), Duration::from_millis(30_000)))),
-            WireAsk::InjectFaults(Box::new(FaultRequest::campaign())),
-            WireAsk::ReadFile(FilePart::new("log".to_owned(), 7, 9)),
+            RequestBody::Query(Bytes::from_static(b"\x88\x01\x04")),
+            RequestBody::ChangeSettings(Box::new(SettingsChange::new(settings, Some(LogId::new(7, 2))))),
+            RequestBody::SetWitness("/mnt/share/raft".to_owned()),
+            RequestBody::CheckWitness,
+            RequestBody::ReadClientFaults,
+            RequestBody::ProbeWitness { address: "/mnt/share/raft".to_owned(), marker: 7 },
+            RequestBody::Story(StoryRequest::new(after, true, Duration::from_millis(1_500))),
+            RequestBody::InjectFaults(Box::new(FaultRequest::new(faults(), Duration::from_millis(30_000)))),
+            RequestBody::InjectFaults(Box::new(FaultRequest::campaign())),
+            RequestBody::ReadFile(FilePart::new("log".to_owned(), 7, 9)),
         ];
-        let later = later.into_iter().map(|ask| WireRequest { id: 99, ask });
-        requests().into_iter().map(WireRequest::from).chain(later)
+        let later = later.into_iter().map(|ask| Request { id: 99, ask });
+        requests().into_iter().chain(later)
     }
 
     #[test]
     fn the_reason_of_a_refusal_arrives_from_older_nodes_and_whatever_its_text() {
         let refusal = |text: &str| Answer::Refused(Refused::Unavailable { because: text.to_owned() });
         let mut sent = BytesMut::new();
-        encode_response(Response { id: 1, answer: refusal("not enough memory: n1") }, MESSAGES_VERSION, &mut sent);
+        encode_response(Response { id: 1, answer: refusal("not enough memory: n1") }, &mut sent);
         assert_eq!(ResponseMessage::decode(&sent[FRAME_LENGTH_BYTES + ID_BYTES..]).unwrap().reason, 1);
         let memory = Some(Reason::Memory);
         for (text, reason, expected) in
             [("not enough memory: n1", 0, memory), ("n1 is full", 1, memory), ("new", 99, None)]
         {
             let message = ResponseMessage { answer: Some(refusal(text).to_message()), reason };
-            let (answer, _) = decode_answer(message.encode_to_vec().into()).unwrap();
-            assert!(matches!(answer, WireAnswer::Plain(Answer::Refused(refused)) if refused.reason() == expected));
+            let answer = decode_answer(message.encode_to_vec().into()).unwrap();
+            assert!(matches!(answer, Answer::Refused(refused) if refused.reason() == expected));
         }
     }
 
@@ -555,7 +457,7 @@ mod tests {
     fn requests_read_back_as_they_were_sent_wherever_the_stream_is_cut() {
         let mut stream = BytesMut::new();
         for request in sent() {
-            encode_request(request, MESSAGES_VERSION, &mut stream);
+            encode_request(request, &mut stream);
         }
         for cut in 0..=stream.len() {
             let mut reader = RequestReader::new(64);
@@ -576,47 +478,32 @@ mod tests {
     fn responses_read_back_as_they_were_sent() {
         let mut stream = BytesMut::new();
         for response in responses() {
-            encode_response(response, MESSAGES_VERSION, &mut stream);
+            encode_response(response, &mut stream);
         }
         for expected in responses() {
-            assert_eq!(split_response(&mut stream), Ok(Some(expected.into())));
+            assert_eq!(split_response(&mut stream), Ok(Some(expected)));
         }
         assert_eq!(split_response(&mut stream), Ok(None));
     }
 
     #[test]
-    fn facts_travel_beside_a_status_and_a_problem_without_a_known_code_keeps_its_text() {
-        let response = || Response { id: 1, answer: Answer::Status(Box::new(status())) };
-        let facts = |problems| Box::new(NodeFacts { problems, ..facts::sample(faults()) });
-        let problem = |code| Problem::new(code, Severity::Warning, Some("n2"), "it is so", "do this");
-        let sent = |code| {
-            let facts = facts(vec![problem(code)]);
-            let mut stream = BytesMut::new();
-            let sent = WireResponse { facts: Some(facts.clone()), ..response().into() };
-            encode_response(sent, MESSAGES_VERSION, &mut stream);
-            let mut arrived = split_response(&mut stream).unwrap().expect("it is whole");
-            let beside = arrived.facts.take().expect("they were sent");
-            assert_eq!(arrived, response().into());
-            let arrived = beside;
-            assert_eq!(
-                NodeFacts { problems: Vec::new(), ..*arrived.clone() },
-                NodeFacts { problems: Vec::new(), ..*facts }
-            );
-            arrived.problems
-        };
-        assert_eq!(sent("E0716"), [problem("E0716")]);
-        let unknown = Problem { message: "E1999: it is so".to_owned(), ..problem("E0719") };
-        assert_eq!(sent("E1999"), [unknown]);
+    fn a_status_reads_back_and_a_problem_without_a_known_code_keeps_its_text() {
+        let problem = Problem::new(Code::CopiedDirectory, Severity::Warning, Some("n2"), "it is so", "do this");
+        let status = NodeStatus { problems: vec![problem.clone()], ..status() };
+        let mut message: status::StatusMessage = status.clone().to_message();
+        assert_eq!(NodeStatus::from_message(message.clone()), Ok(status));
+        "E1999".clone_into(&mut message.facts.as_mut().unwrap().problems[0].code);
+        let unknown = Problem { code: Code::UnknownProblem, message: "E1999: it is so".to_owned(), ..problem };
+        assert_eq!(NodeStatus::from_message(message).unwrap().problems, [unknown]);
     }
 
     /// Programs of other versions read these bytes. A test that reads back what it has written itself would not notice a
     /// field with another number.
     #[test]
     fn the_fields_of_a_status_keep_their_numbers() {
-        let facts = Some(Box::new(facts::sample(faults())));
-        let answer = WireAnswer::Plain(Answer::Status(Box::new(status())));
+        let answer = Answer::Status(Box::new(status()));
         let mut sent = BytesMut::new();
-        encode_response(WireResponse { id: 1, answer, facts }, MESSAGES_VERSION, &mut sent);
+        encode_response(Response { id: 1, answer }, &mut sent);
         let expected = [
             "cf010000010000000000000022c4030a0464656d6f120230371a026e3220022a066c656164657230033801400c480b50",
             "095804600d680e700f7a18080112026e311a03683a312205766f746572280030053801800101880110920103312e309a",
@@ -638,8 +525,8 @@ mod tests {
         let long = Request { id: 77, ask: RequestBody::Write(vec![1; limit as usize + 1].into()) };
         let after = Request { id: 78, ask: RequestBody::Status };
         let mut stream = BytesMut::new();
-        encode_request(long, MESSAGES_VERSION, &mut stream);
-        encode_request(after.clone(), MESSAGES_VERSION, &mut stream);
+        encode_request(long, &mut stream);
+        encode_request(after.clone(), &mut stream);
         let mut reader = RequestReader::new(64);
         let mut buffer = BytesMut::new();
         let mut found = Vec::new();
@@ -658,7 +545,7 @@ mod tests {
             panic!("{found:?}");
         };
         assert!(*size_bytes > limit);
-        assert_eq!(second, &Arrived::Request(after.into()));
+        assert_eq!(second, &Arrived::Request(after));
     }
 
     #[test]

@@ -623,7 +623,7 @@ enum OperationCode {
     /// Only as a step of a transaction.
     Get = 7,
     Request = 8,
-    /// Never in the log: queries of version 0.1 begin with it (`codec::client::released`).
+    /// Reserved, and never in the log.
     Query = 9,
 }
 

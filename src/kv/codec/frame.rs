@@ -18,11 +18,11 @@ pub const FRAME_LENGTH_BYTES: usize = 4;
 /// Version of everything after the hello. Peers and clients with another version are refused.
 pub const PROTOCOL_VERSION: u16 = 1;
 
-/// Newest version of the messages that this program understands. `codec::client::released` describes version 0.
+/// Newest version of the messages that this program understands.
 pub const MESSAGES_VERSION: u8 = 3;
 
-/// First version in which a heartbeat may have a `LeaderNote`. An older peer would close the connection.
-pub const MESSAGES_VERSION_OF_NOTES: u8 = 2;
+/// Oldest version of the messages that this program understands, that of 0.6.0.
+pub const MESSAGES_VERSION_MIN: u8 = 2;
 
 /// First version in which a leader checks the `WriteOrder` of a write. An older one would ignore it.
 pub const MESSAGES_VERSION_OF_ORDER: u8 = 3;

@@ -47,7 +47,7 @@ pub struct PeerMessage {
     /// Whether the records were read from log files or a snapshot, for a peer that is far behind. Such a message takes
     /// the bulk connection, so that it never delays heartbeats and new entries.
     pub bulk: bool,
-    /// Only heartbeats have one, and only for peers that understand `MESSAGES_VERSION_OF_NOTES`.
+    /// Only heartbeats have one.
     pub note: Option<LeaderNote>,
 }
 

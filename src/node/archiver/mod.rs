@@ -21,7 +21,7 @@ use raftctl_archive::rules::follower::Follower;
 use raftctl_archive::rules::{ArchiveError, Head, Result};
 use raftctl_archive::seal::Keys;
 use raftctl_archive::store::{is_same_store, runtime};
-use raftctl_kv::api::problems::{BACKUP_DAMAGED, BACKUP_STALLED};
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::{Consistency, NodeStatus};
 use raftctl_observe::Level;
 use raftctl_raft::Term;
@@ -77,7 +77,9 @@ pub fn start(mut setup: ArchiverSetup) -> io::Result<()> {
     let work = move || match runtime() {
         Ok(runtime) => run(&setup, &runtime),
         // The node reports a stalled backup when it hears nothing.
-        Err(error) => setup.log.problem(Level::Error, BACKUP_STALLED, &format!("cannot start the backup: {error}")),
+        Err(error) => {
+            setup.log.problem(Level::Error, Code::BackupStalled, &format!("cannot start the backup: {error}"))
+        }
     };
     THREADS.call(work).map(drop)
 }
@@ -187,7 +189,11 @@ fn run(setup: &ArchiverSetup, runtime: &Runtime) {
             Err(RecvTimeoutError::Disconnected) => return,
             Ok(state) => {
                 if let Err(error) = service.finish(state) {
-                    setup.log.problem(Level::Warn, BACKUP_STALLED, &format!("the last upload has failed: {error}"));
+                    setup.log.problem(
+                        Level::Warn,
+                        Code::BackupStalled,
+                        &format!("the last upload has failed: {error}"),
+                    );
                 }
                 return;
             }
@@ -232,13 +238,13 @@ impl<'a> Service<'a> {
         }
         match (&before.error, &report.error) {
             (None, Some((cause, _))) => {
-                setup.log.problem(Level::Warn, BACKUP_STALLED, &format!("the backup is stalled: {cause}"))
+                setup.log.problem(Level::Warn, Code::BackupStalled, &format!("the backup is stalled: {cause}"))
             }
             (Some(_), None) if self.session.is_some() => setup.log.line(Level::Info, "the backup continues"),
             _ => {}
         }
         if let Some(damage) = report.damage.as_ref().filter(|_| report.damage != before.damage) {
-            setup.log.problem(Level::Warn, BACKUP_DAMAGED, &format!("the archive is damaged: {damage}"));
+            setup.log.problem(Level::Warn, Code::BackupDamaged, &format!("the archive is damaged: {damage}"));
         }
         let code_before = before.rivalry.map(|problem| problem.code);
         if let Some(problem) = report.rivalry.as_ref().filter(|problem| Some(problem.code) != code_before) {

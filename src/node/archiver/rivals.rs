@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 use raftctl_archive::access::Access;
 use raftctl_archive::rules::lineage::{Family, FolderFacts};
 use raftctl_archive::rules::{ArchiveError, lineage};
-use raftctl_kv::api::problems::{ARCHIVES_UNCOMPARED, OTHER_ARCHIVE, Problem, Severity};
+use raftctl_diagnostic::Code;
+use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_raft::{ClusterId, Index};
 use raftctl_transport::identity::KeepRequest;
 
@@ -72,15 +73,15 @@ impl RivalWatch {
         self.pause = (self.pause * 2).clamp(PAUSE_MIN, if problem.is_some() { PAUSE_WITH_PROBLEM } else { PAUSE_MAX });
         self.judged_at = Some(Instant::now());
         // A look that fails does not end the alert about a rival.
-        let has_failed = problem.as_ref().is_some_and(|new| new.code == ARCHIVES_UNCOMPARED);
-        self.problem = self.problem.take().filter(|old| has_failed && old.code == OTHER_ARCHIVE).or(problem);
+        let has_failed = problem.as_ref().is_some_and(|new| new.code == Code::ArchivesUncompared);
+        self.problem = self.problem.take().filter(|old| has_failed && old.code == Code::OtherArchive).or(problem);
     }
 }
 
 fn uncompared(cause: &str) -> Problem {
     let message = format!("cannot compare the archives in the store: {cause}");
     let fix = "check the store, and allow listing and reading everything below `backup.to`";
-    Problem::new(ARCHIVES_UNCOMPARED, Severity::Warning, None, message, fix)
+    Problem::new(Code::ArchivesUncompared, Severity::Warning, None, message, fix)
 }
 
 /// Only a warning, because the cluster works and must remain changeable.
@@ -115,11 +116,11 @@ fn judge(folders: &[FolderFacts], id: ClusterId) -> Option<Problem> {
     let first = if is_drill { "a test restore needs no action" } else { "stop the cluster that is not the right one" };
     let fix = format!(
         "{first}; to keep this cluster, and give up the other's writes{}: {keep}; \
-         to continue the other archive, restore it: raftctl explain {OTHER_ARCHIVE}",
+         to continue the other archive, restore it: raftctl explain E0758",
         revocations(folders, own).unwrap_or_default()
     );
     let message = format!("{what}: {}", listed(rivals.into_iter().map(describe)));
-    Some(Problem::new(OTHER_ARCHIVE, Severity::Warning, None, message, fix))
+    Some(Problem::new(Code::OtherArchive, Severity::Warning, None, message, fix))
 }
 
 /// On Kubernetes, no question announces them.
@@ -148,8 +149,8 @@ mod tests {
     fn a_folder_that_the_store_withholds_is_unknown_and_no_rival() {
         let folder = |id| FolderFacts { has_data: true, ..FolderFacts::new("prod", ClusterId(id)) };
         let mut folders = [folder(1), FolderFacts { problem: Some("status 503".to_owned()), ..folder(2) }];
-        assert_eq!(judge(&folders, ClusterId(1)).unwrap().code, ARCHIVES_UNCOMPARED);
+        assert_eq!(judge(&folders, ClusterId(1)).unwrap().code, Code::ArchivesUncompared);
         folders[1].change.index = 9;
-        assert_eq!(judge(&folders, ClusterId(1)).unwrap().code, OTHER_ARCHIVE);
+        assert_eq!(judge(&folders, ClusterId(1)).unwrap().code, Code::OtherArchive);
     }
 }

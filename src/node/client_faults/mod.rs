@@ -12,8 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::problems::{Problem, Severity};
-use raftctl_kv::api::{Answer, ClientId, ClientNames, Refused, RequestBody};
-use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireResponse};
+use raftctl_kv::api::{Answer, ClientId, ClientNames, Refused, RequestBody, Response};
 use raftctl_kv::codec::entry::WriteKind;
 use raftctl_observe::Level;
 use raftctl_raft::{Index, Time};
@@ -102,7 +101,7 @@ impl ClientFaults {
                     format!("client {client} will lose the reply to its next write on purpose")
                 }
             };
-            Problem::new(Code::InjectedFault.as_str(), Severity::Warning, None, message, "raftctl cluster heal")
+            Problem::new(Code::InjectedFault, Severity::Warning, None, message, "raftctl cluster heal")
         };
         self.lock().present.iter().map(problem).collect()
     }
@@ -175,9 +174,9 @@ impl EventLoop {
 
     /// Notes an admitted request of the native protocol. The etcd service decides about the writes that a node passes on.
     #[inline]
-    pub(crate) fn watch_write(&mut self, client: ClientId, id: u64, ask: &WireAsk) {
+    pub(crate) fn watch_write(&mut self, client: ClientId, id: u64, ask: &RequestBody) {
         if self.client_faults.next_read.is_some()
-            && let WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) = ask
+            && let RequestBody::Write(command) | RequestBody::Traced(command) = ask
             && self.services.principals.faults.may_lose_reply(command)
             && !self.native_clients.is_node(client)
         {
@@ -187,12 +186,11 @@ impl EventLoop {
 
     /// Whether this response must be lost.
     #[inline]
-    pub(crate) fn loses_reply(&mut self, client: ClientId, response: &WireResponse) -> bool {
+    pub(crate) fn loses_reply(&mut self, client: ClientId, response: &Response) -> bool {
         if self.client_faults.writes.is_empty() || !self.client_faults.writes.remove(&(client, response.id)) {
             return false;
         }
-        let WireAnswer::Plain(Answer::Written { revision, .. } | Answer::Traced { revision, .. }) = response.answer
-        else {
+        let (Answer::Written { revision, .. } | Answer::Traced { revision, .. }) = response.answer else {
             return false;
         };
         let principal = self.native_clients.principal(client);

@@ -159,7 +159,7 @@ impl EventLoop {
     }
 
     fn obstacle_to_repair(&self) -> Option<Obstacle> {
-        let problems = self.replica.facts(self.clock.now()).problems;
+        let problems = self.replica.status(self.clock.now()).problems;
         if self.is_recovering || doubts_state(&problems) {
             return Some(Obstacle::StateInDoubt);
         }
@@ -168,7 +168,7 @@ impl EventLoop {
 }
 
 pub(super) fn doubts_state(problems: &[Problem]) -> bool {
-    let doubts = [Code::StateDamaged, Code::StateUnverified, Code::ReplicasDiffer].map(Code::as_str);
+    let doubts = [Code::StateDamaged, Code::StateUnverified, Code::ReplicasDiffer];
     problems.iter().any(|problem| doubts.contains(&problem.code))
 }
 

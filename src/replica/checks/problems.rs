@@ -16,7 +16,7 @@ const SAVE_FIRST: &str = "save a backup before any restart, then see: raftctl ex
 
 fn no_good_state(name: &str) -> Problem {
     let message = format!("{name} knows no voter with a good state, so its backups are unverified");
-    Problem::new(Code::StateUnverified.as_str(), Severity::Warning, Some(name), message, SAVE_FIRST)
+    Problem::new(Code::StateUnverified, Severity::Warning, Some(name), message, SAVE_FIRST)
 }
 
 impl Checks {
@@ -81,7 +81,7 @@ impl Checks {
             "wait for the repair; if it does not end, start the other voters with the same version"
         };
         let message = format!("{name} serves nothing, because {cause}; {progress}");
-        Problem::new(Code::StateDamaged.as_str(), Severity::Error, Some(name), message, fix)
+        Problem::new(Code::StateDamaged, Severity::Error, Some(name), message, fix)
     }
 
     fn repaired_problem(&self, name: &str) -> Option<Problem> {
@@ -90,7 +90,7 @@ impl Checks {
         let how = if repair.succeeded { "repaired its state" } else { "restarted after a failed check" };
         let message = format!("{name} has {how}, and may have answered wrongly before: {}", repair.cause);
         let fix = "test the memory of its machine, and save a new backup; this warning ends after a day";
-        Some(Problem::new(Code::StateRepaired.as_str(), Severity::Warning, Some(name), message, fix))
+        Some(Problem::new(Code::StateRepaired, Severity::Warning, Some(name), message, fix))
     }
 
     fn difference_problem(&self, now: Time, name: &str, core: &Core) -> Option<Problem> {
@@ -99,6 +99,6 @@ impl Checks {
         let others: Vec<String> = others.iter().map(|id| core.config().name_of(*id)).collect();
         let message = format!("{name} has another state than {}, and no majority has decided", others.join(" and "));
         let fix = "start all voters; if they all run: raftctl explain E0708";
-        Some(Problem::new(Code::ReplicasDiffer.as_str(), Severity::Error, Some(name), message, fix))
+        Some(Problem::new(Code::ReplicasDiffer, Severity::Error, Some(name), message, fix))
     }
 }

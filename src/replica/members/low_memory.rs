@@ -12,8 +12,9 @@
 
 use core::time::Duration;
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::judgement::spare;
-use raftctl_kv::api::problems::{MEMORY_SHORT, Problem, Severity};
+use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::api::{MEMORY_REASON, Refused};
 use raftctl_kv::state_machine::StateMachine;
 use raftctl_memory::{MemoryLeft, NewEntry, Verdict, limit_for_state};
@@ -257,7 +258,7 @@ impl Members {
             true => WRITE_ANY_KEY.to_owned(),
             false => format!("give each node at least {needed} MiB of memory, {or_delete}"),
         };
-        Some(Problem::new(MEMORY_SHORT, severity, None, message, fix))
+        Some(Problem::new(Code::MemoryShort, severity, None, message, fix))
     }
 }
 

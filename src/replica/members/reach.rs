@@ -156,7 +156,7 @@ impl Members {
             let severity = if self.is_out_of_reach(id, core) { Severity::Warning } else { Severity::Info };
             let message = format!("{missed} cannot reach {0} at {address}, the address that {0} advertises", name(id));
             let fix = "allow UDP to that address, or start it with one that others can reach: raftctl node --advertise HOST:PORT";
-            Some(Problem::new(Code::AddressUnreachable.as_str(), severity, Some(&name(id)), message, fix))
+            Some(Problem::new(Code::AddressUnreachable, severity, Some(&name(id)), message, fix))
         };
         config.members.iter().filter_map(|member| problem(member.id)).collect()
     }

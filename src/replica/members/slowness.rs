@@ -6,7 +6,8 @@
 
 use core::time::Duration;
 
-use raftctl_kv::api::problems::{Problem, SLOW_LEADER, Severity};
+use raftctl_diagnostic::Code;
+use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::codec::contacts::{SlowPart, Slowness};
 use raftctl_raft::quorum::reached;
 use raftctl_raft::{Core, Index, NodeId, Time};
@@ -180,6 +181,6 @@ impl Members {
         let ((slowness, at), name) = (self.slow.report?, core.config().name_of(core.id()));
         let message = format!("{name} began to hand over its leadership {}s ago: {slowness}", now.since(at).as_secs());
         let fix = format!("check the {} of {name}", slowness.part.word());
-        Some(Problem::new(SLOW_LEADER, Severity::Info, Some(&name), message, fix))
+        Some(Problem::new(Code::SlowLeader, Severity::Info, Some(&name), message, fix))
     }
 }

@@ -2,7 +2,7 @@
 
 use raftctl_diagnostic::Code;
 use raftctl_kv::api::ProgramFacts;
-use raftctl_kv::api::problems::{Problem, SNAPSHOT_UNWRITTEN, Severity};
+use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_raft::Core;
 
 use super::Program;
@@ -31,7 +31,7 @@ impl Program {
         let unwritten = snapshots.write_failure_reason().map(|because| {
             let message = format!("{name} cannot write a snapshot, so no node can join from it: {because}");
             let fix = "the log of the node shows more; a program must answer `save`, and the disk must have room";
-            Problem::new(SNAPSHOT_UNWRITTEN, Severity::Warning, Some(&name), message, fix)
+            Problem::new(Code::SnapshotUnwritten, Severity::Warning, Some(&name), message, fix)
         });
         let untaken = self.lacks_program().then(|| {
             let message = format!("{name} takes no snapshots, so its log grows and no node can join: {LACKS_PROGRAM}");
@@ -39,7 +39,7 @@ impl Program {
                 "set the program in the cluster file again; after `raftctl snapshot save FILE --node {name}`, the \
                  node no longer needs it"
             );
-            Problem::new(SNAPSHOT_UNWRITTEN, Severity::Warning, Some(&name), message, fix)
+            Problem::new(Code::SnapshotUnwritten, Severity::Warning, Some(&name), message, fix)
         });
         let copy = &self.copy;
         let others = OtherCopies::of(core, members);
@@ -53,13 +53,13 @@ impl Program {
                 format!("copies of the program differ at call {}: {name} answered {}{others}", own.call, own.answer);
             let fix =
                 "find the cause with `raftctl program check`: what an answer depends on must be the same on all nodes";
-            Problem::new(Code::CopiesDiffer.as_str(), Severity::Warning, None, message, fix)
+            Problem::new(Code::CopiesDiffer, Severity::Warning, None, message, fix)
         });
         // All nodes know the skipped calls, so only the leader reports them.
         let skipped = self.kept.skipped().last_key_value().filter(|_| core.is_leader()).map(|(call, because)| {
             let message = format!("call {call} was skipped, because it crashed the program on all nodes: {because}");
             let fix = format!("raftctl log show {name} --index {call} shows the call; fix the program");
-            Problem::new(Code::SkippedCalls.as_str(), Severity::Info, None, message, fix)
+            Problem::new(Code::SkippedCalls, Severity::Info, None, message, fix)
         });
         unwritten.into_iter().chain(untaken).chain(own).chain(disputed).chain(skipped).collect()
     }
@@ -69,7 +69,7 @@ impl Program {
 /// which all others are stuck.
 fn own_problem(copy: &OwnCopy, name: &str, can_take_over: bool, silent: &str) -> Option<Problem> {
     let (because, is_excluded) = (copy.blocked_because()?, copy.is_excluded());
-    let code = if is_excluded { Code::CopiesDiffer.as_str() } else { Code::ProgramDown.as_str() };
+    let code = if is_excluded { Code::CopiesDiffer } else { Code::ProgramDown };
     if !silent.is_empty() {
         let fix = format!(
             "start {silent}, which may have answered that call; or remove {silent} with `raftctl member remove`, and all others skip the call"

@@ -111,7 +111,6 @@ pub fn admit_user(scope: Scope<'_>, name: &str, state: &StateMachine) -> Result<
 #[cfg(test)]
 mod tests {
     use raftctl_kv::api::RequestBody;
-    use raftctl_kv::codec::client::WireAsk;
 
     use super::*;
     use crate::testing::member;
@@ -120,7 +119,7 @@ mod tests {
     #[test]
     fn a_removed_node_may_not_even_read() {
         let config = Config::of(vec![member(NodeId(2))], Vec::new());
-        let status = WireAsk::Plain(RequestBody::Status);
+        let status = RequestBody::Status;
         let answers = [1, 2, 3].map(|id| admit(status.policy(), Sender::Node(NodeId(id)), |_| true, &config, None));
         assert_eq!(answers, [Err(Denial::Lacks(Right::Read)), Ok(Verdict::Allowed), Ok(Verdict::Allowed)]);
     }

@@ -81,7 +81,7 @@ impl Condition {
             }
         };
         let message = format!("{node} sends its clients away, because it {self}");
-        Some(Problem::new(Code::NotServing.as_str(), Severity::Warning, Some(node), message, fix))
+        Some(Problem::new(Code::NotServing, Severity::Warning, Some(node), message, fix))
     }
 }
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use raftctl_kv::api::{ClientId, Consistency, Query, RequestBody};
-use raftctl_kv::codec::client::{WireAsk, WireRequest, decode_query};
+use raftctl_kv::api::{ClientId, Consistency, Query, Request, RequestBody};
+use raftctl_kv::codec::client::decode_query;
 use raftctl_kv::codec::entry::WriteKind;
 use raftctl_kv::state_machine::StoreQuery;
 use raftctl_raft::Time;
@@ -15,7 +15,7 @@ const WAITING_BYTES_MAX: usize = 1 << 20;
 
 #[derive(Debug, Default)]
 pub struct ConnectionQueues {
-    scheduler: Scheduler<(ClientId, WireRequest)>,
+    scheduler: Scheduler<(ClientId, Request)>,
     /// Only connections with waiting requests.
     backlogs: BTreeMap<ClientId, Backlog>,
     open: BTreeMap<(ClientId, u64), Ticket>,
@@ -41,7 +41,7 @@ impl ConnectionQueues {
 
     /// Returns the request if it needs no turn. Otherwise `pop` returns it later.
     #[inline]
-    pub fn offer(&mut self, identity: IdentityId, client: ClientId, request: WireRequest) -> Option<WireRequest> {
+    pub fn offer(&mut self, identity: IdentityId, client: ClientId, request: Request) -> Option<Request> {
         let backlog = self.backlogs.get(&client);
         if self.scheduler.limited == Limited::Nothing && backlog.is_none() {
             return Some(request);
@@ -57,7 +57,7 @@ impl ConnectionQueues {
     }
 
     /// The next request that may begin.
-    pub fn pop(&mut self, now: Time) -> Option<(ClientId, WireRequest)> {
+    pub fn pop(&mut self, now: Time) -> Option<(ClientId, Request)> {
         let (ticket, (client, request)) = self.scheduler.pop(now)?;
         let backlog = self.backlogs.get_mut(&client).expect("the request has waited");
         backlog.count -= 1;
@@ -107,31 +107,31 @@ impl ConnectionQueues {
 }
 
 /// None for a request that never waits.
-fn work_of(ask: &WireAsk, has_waiting_writes: bool) -> Option<Work> {
+fn work_of(ask: &RequestBody, has_waiting_writes: bool) -> Option<Work> {
     match ask {
-        WireAsk::Plain(RequestBody::Write(command) | RequestBody::Traced(command)) => match WriteKind::of(command) {
+        RequestBody::Write(command) | RequestBody::Traced(command) => match WriteKind::of(command) {
             // The writes of a connection keep their order: the grant of this lease may be waiting.
             WriteKind::Renewal if !has_waiting_writes => None,
             WriteKind::Call => Some(Work::CALL),
             _ => Some(Work::write(command.len())),
         },
-        WireAsk::Plain(RequestBody::Read { query, consistency, at_least }) => {
+        RequestBody::Read { query, consistency, at_least } => {
             let work = if matches!(query, Query::Get { .. }) { Work::GET } else { Work::SCAN };
             Some(work.stale_if(*consistency == Consistency::Stale && at_least.0 == 0))
         }
         // Reads of the program have their own limit, because it may hang.
-        WireAsk::Query(query) => {
+        RequestBody::Query(query) => {
             (!matches!(decode_query(query).ok()?.query, StoreQuery::Program { .. })).then_some(Work::QUERY)
         }
         _ => None,
     }
 }
 
-fn held_bytes(ask: &WireAsk) -> usize {
+fn held_bytes(ask: &RequestBody) -> usize {
     match ask {
-        WireAsk::Plain(RequestBody::Write(bytes) | RequestBody::Traced(bytes)) | WireAsk::Query(bytes) => bytes.len(),
-        WireAsk::Plain(RequestBody::Read { query: Query::Get { key }, .. }) => key.len(),
-        WireAsk::Plain(RequestBody::Read { query: Query::Scan { prefix, after, .. }, .. }) => {
+        RequestBody::Write(bytes) | RequestBody::Traced(bytes) | RequestBody::Query(bytes) => bytes.len(),
+        RequestBody::Read { query: Query::Get { key }, .. } => key.len(),
+        RequestBody::Read { query: Query::Scan { prefix, after, .. }, .. } => {
             prefix.len() + after.as_ref().map_or(0, Vec::len)
         }
         _ => 0,

@@ -4,7 +4,6 @@ use core::time::Duration;
 
 use bytes::BytesMut;
 use raftctl_kv::api::{ClientId, Request, RequestBody};
-use raftctl_kv::codec::client::WireRequest;
 use raftctl_kv::codec::entry::encode_store_request;
 use raftctl_kv::state_machine::{LeaseId, StoreRequest};
 
@@ -95,7 +94,7 @@ fn stale_reads_pass_those_that_wait_for_a_leader_and_renewals_limit_only_writes(
     }
 }
 
-fn write(id: u64, command: impl Into<bytes::Bytes>) -> WireRequest {
+fn write(id: u64, command: impl Into<bytes::Bytes>) -> Request {
     Request { id, ask: RequestBody::Write(command.into()) }.into()
 }
 

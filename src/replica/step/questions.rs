@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use raftctl_diagnostic::Code;
 use raftctl_kv::api::problems::Problem;
-use raftctl_kv::api::{Answer, Hint, NodeFacts, NodeStatus, ProblemKind, Refused};
+use raftctl_kv::api::{Answer, Hint, NodeStatus, Refused};
 use raftctl_kv::codec::Settings;
 use raftctl_kv::state_machine::{KeyValueMap, StateMachine};
 use raftctl_raft::{Core, Index, LogId, NodeId, Time};
@@ -84,21 +85,17 @@ impl Replica {
         self.core.conflicts_with_leader() || self.out.conflicts_with_leader
     }
 
-    /// The status, with the fields that the core and the state machine know. All others have their defaults.
+    /// The status, with the fields that a replica knows. All others have their defaults.
     pub fn status(&self, now: Time) -> NodeStatus {
-        status::status(now, self.cluster, &self.core, self.machine(), &self.members)
-    }
-
-    /// The facts that the node sends with its status.
-    pub fn facts(&self, now: Time) -> NodeFacts {
-        let mut facts = status::facts(now, &self.core, self.machine(), &self.members, &self.program, &self.snapshots);
-        facts.checks = self.checks.as_ref().map(|checks| checks.facts(&self.core));
+        let Replica { core, members, program, snapshots, .. } = self;
+        let mut status = status::status(now, self.cluster, core, self.machine(), members, program, snapshots);
+        status.checks = self.checks.as_ref().map(|checks| checks.facts(&self.core));
         if self.has_wrong_state() {
             // The wrong state is the cause, and has advice of its own.
-            facts.problems.retain(|problem| problem.kind() != ProblemKind::SnapshotUnwritten);
+            status.problems.retain(|problem| problem.code != Code::SnapshotUnwritten);
         }
-        facts.problems.extend(self.check_problems(now));
-        facts
+        status.problems.extend(self.check_problems(now));
+        status
     }
 
     /// Number of entries applied since the start, without those that a snapshot has brought.

@@ -5,9 +5,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::{Bytes, BytesMut};
 use raftctl_kv::api::{
-    AcceptedWrites, Answer, Consistency, Item, MemberStatus, NodeStatus, Query, Refused, RequestBody, Response,
+    AcceptedWrites, Answer, Consistency, Item, MemberStatus, NodeStatus, Query, Refused, Request, RequestBody, Response,
 };
-use raftctl_kv::codec::client::{WireAsk, WireRequest};
 use raftctl_kv::codec::entry::{decode_command, encode_store_request, encode_update, take_order};
 use raftctl_kv::state_machine::{
     Applied, Command, DeleteRange, KeyRange, LeaseId, Operation, Put, SessionLimits, StateMachine, StoreRequest, Txn,
@@ -24,7 +23,7 @@ const NODE: NodeId = NodeId(1);
 struct Links {
     opened: Vec<u64>,
     sessions: u128,
-    requests: BTreeMap<u64, VecDeque<WireRequest>>,
+    requests: BTreeMap<u64, VecDeque<Request>>,
 }
 
 impl Environment for Links {
@@ -35,7 +34,7 @@ impl Environment for Links {
         generation
     }
 
-    fn send(&mut self, link: &u64, requests: Vec<WireRequest>) {
+    fn send(&mut self, link: &u64, requests: Vec<Request>) {
         self.requests.entry(*link).or_default().extend(requests);
     }
 
@@ -106,7 +105,7 @@ impl World {
             _ => RequestBody::Write(out.freeze()),
         };
         let aim = Aim::of(&ask);
-        self.router.submit_in_order(token, WireAsk::Plain(ask), Some(footprint), aim, self.now + timeout, self.now);
+        self.router.submit_in_order(token, ask, Some(footprint), aim, self.now + timeout, self.now);
     }
 
     fn run_client(&mut self, passed_ms: u64) {
@@ -131,7 +130,7 @@ impl World {
     /// The node takes the next request of a link, and returns whether there was one.
     fn receive(&mut self, link: u64, is_busy: bool) -> bool {
         let requests = self.router.environment().requests.get_mut(&link);
-        let Some(WireRequest { id, ask: WireAsk::Plain(ask) }) = requests.and_then(VecDeque::pop_front) else {
+        let Some(Request { id, ask }) = requests.and_then(VecDeque::pop_front) else {
             return false;
         };
         let answer = match ask {

@@ -12,7 +12,6 @@ use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use raftctl_kv::api::{Answer, ClientId, DialError, Request, RequestBody, Response};
-use raftctl_kv::codec::client::{WireAnswer, WireAsk, WireRequest, WireResponse};
 use raftctl_raft::{LogId, NodeId, Time};
 use raftctl_replica::Input;
 use raftctl_router::{Aim, Completion, Endpoint, Environment, LinkChange, LinkEvent, Router};
@@ -57,7 +56,7 @@ pub(super) struct Orders {
     connections: u64,
     rng: SeededRng,
     dials: Vec<Dial>,
-    batches: Vec<(ClientId, Vec<WireRequest>)>,
+    batches: Vec<(ClientId, Vec<Request>)>,
 }
 
 /// An attempt to connect.
@@ -83,7 +82,7 @@ impl Environment for Orders {
         link
     }
 
-    fn send(&mut self, link: &Arc<ClientId>, requests: Vec<WireRequest>) {
+    fn send(&mut self, link: &Arc<ClientId>, requests: Vec<Request>) {
         self.batches.push((**link, requests));
     }
 
@@ -100,7 +99,7 @@ pub(super) enum LinkStep {
     /// A packet that is to open the connection reaches the address. The client gives up at `until`.
     Dial { connection: ClientId, endpoint: Box<Endpoint>, until: Time },
     /// Requests reach the node.
-    Ask { connection: ClientId, requests: Vec<WireRequest> },
+    Ask { connection: ClientId, requests: Vec<Request> },
     /// News reach the client.
     Tell { connection: ClientId, change: Box<LinkChange> },
     /// The node notices that the client is gone.
@@ -237,7 +236,7 @@ impl SimulatedCluster {
         let aim = aim.unwrap_or_else(|| Aim::of(&ask));
         let caller = self.client_links.clients.get_mut(&client).expect("clients are added at the beginning");
         caller.deadlines.insert(token, deadline);
-        caller.router.submit(token, WireAsk::Plain(ask), aim, deadline, now);
+        caller.router.submit(token, ask, aim, deadline, now);
         self.run_client(client)
     }
 
@@ -380,16 +379,15 @@ impl SimulatedCluster {
         delay
     }
 
-    fn send_requests(&mut self, connection: ClientId, requests: Vec<WireRequest>) {
+    fn send_requests(&mut self, connection: ClientId, requests: Vec<Request>) {
         let delay = self.client_delay();
         let link = self.client_links.connections.get_mut(&connection).expect("links have connections");
         link.node_from = link.node_from.max(self.now + delay);
         self.queue.push(link.node_from, SimEvent::ClientLink(LinkStep::Ask { connection, requests }));
     }
 
-    fn requests_arrive(&mut self, connection: ClientId, requests: Vec<WireRequest>) -> Checked {
-        for WireRequest { id, ask } in requests {
-            let WireAsk::Plain(ask) = ask else { unreachable!("simulated clients send only plain requests") };
+    fn requests_arrive(&mut self, connection: ClientId, requests: Vec<Request>) -> Checked {
+        for Request { id, ask } in requests {
             // The node may end while it takes the first requests.
             let link = self.client_links.connections.get_mut(&connection).filter(|link| !link.is_broken);
             let Some((link, at)) = link.and_then(|link| link.at.map(|at| (link, at))) else { return Ok(()) };
@@ -550,7 +548,7 @@ impl SimulatedCluster {
         if at.is_none() {
             self.tell_client(*connection, LinkChange::Lost("no process runs there".to_owned()), Duration::ZERO);
         }
-        self.send_requests(*connection, vec![WireRequest { id: 0, ask: WireAsk::Plain(ask) }]);
+        self.send_requests(*connection, vec![Request { id: 0, ask }]);
         connection
     }
 
@@ -563,7 +561,7 @@ impl SimulatedCluster {
 
 /// Whether a node only reports its status. Clients ask for that so often that a trace would have little else.
 fn is_status(change: &LinkChange) -> bool {
-    let is_status = |response: &WireResponse| matches!(response.answer, WireAnswer::Plain(Answer::Status(_)));
+    let is_status = |response: &Response| matches!(response.answer, Answer::Status(_));
     matches!(change, LinkChange::Responses(responses) if responses.iter().all(is_status))
 }
 

@@ -11,8 +11,7 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use bytes::{Bytes, BytesMut};
-use raftctl_kv::api::{Answer, Consistency, Query, RequestBody};
-use raftctl_kv::codec::client::{WireAsk, WireRequest};
+use raftctl_kv::api::{Answer, Consistency, Query, Request, RequestBody};
 use raftctl_kv::codec::entry::{decode_write, encode_command};
 use raftctl_kv::state_machine::{Command, Expect, Operation, SessionId};
 use raftctl_raft::{Index, NodeId, Time};
@@ -267,12 +266,12 @@ impl SimulatedCluster {
     }
 
     /// Notes under which numbers of its session a client sends its writes.
-    pub(super) fn note_tags(&mut self, client: usize, requests: &[WireRequest]) {
+    pub(super) fn note_tags(&mut self, client: usize, requests: &[Request]) {
         if client > self.clients.probe() {
             return;
         }
         for request in requests {
-            let WireAsk::Plain(RequestBody::Write(bytes)) = &request.ask else { continue };
+            let RequestBody::Write(bytes) = &request.ask else { continue };
             let write = decode_write(bytes).expect("a client sends writes that can be decoded");
             let token = self.client_links.router(client).token_of(request.id).expect("its caller waits");
             if let Some(tag) = write.session

@@ -1,7 +1,6 @@
 //! Passes the requests of simulated clients through the real scheduler for fair shares, as a node does.
 
 use raftctl_kv::api::{Answer, ClientId, Request};
-use raftctl_kv::codec::client::{WireAsk, WireRequest};
 use raftctl_raft::Time;
 use raftctl_replica::shares::{ConnectionQueues, IdentityId, Limited, WindowLimits, cost_bytes};
 use raftctl_replica::{Input, Limits, Outputs};
@@ -34,7 +33,6 @@ impl Process {
             self.queues.forget(now, *client);
         }
         let Input::Client { client, request } = input else { return self.replica.step(now, wall_ms, input) };
-        let request = WireRequest { id: request.id, ask: WireAsk::Plain(request.ask) };
         if let Some(request) = self.queues.offer(IdentityId(client.0 % IDENTITIES), client, request) {
             self.begin_request(now, wall_ms, client, request);
         }
@@ -60,8 +58,7 @@ impl Process {
         }
     }
 
-    fn begin_request(&mut self, now: Time, wall_ms: u64, client: ClientId, WireRequest { id, ask }: WireRequest) {
-        let WireAsk::Plain(ask) = ask else { unreachable!("simulated clients send plain requests") };
+    fn begin_request(&mut self, now: Time, wall_ms: u64, client: ClientId, Request { id, ask }: Request) {
         self.replica.step(now, wall_ms, Input::Client { client, request: Request { id, ask } });
     }
 }

@@ -46,7 +46,7 @@ async fn ask_in_batches(carrier: fn(Dialer) -> Dialer) {
         node.transport.flush();
         arrived.extend(requests);
     }
-    assert_eq!(arrived, requests_sent.iter().cloned().map(WireRequest::from).collect::<Vec<_>>());
+    assert_eq!(arrived, requests_sent.iter().cloned().map(Request::from).collect::<Vec<_>>());
     let mut answered = Vec::new();
     while answered.len() < requests_sent.len() {
         answered.extend(responses(&mut client).await.expect("answers come"));
@@ -161,7 +161,7 @@ async fn a_client_is_closed_when_answers_pile_up_that_the_node_cannot_refuse() {
     let mut connection = connect(&dialer(&authority), &node).await;
     connection.send([1, 2].map(|id| Request { id, ask: RequestBody::Metrics })).expect("the connection is there");
     let (client, requests) = node.wait_requests().await;
-    for WireRequest { id, .. } in requests {
+    for Request { id, .. } in requests {
         node.transport.answer(client, Response { id, answer: Answer::Metrics("m".repeat(40 << 10)) });
     }
     let because = "too many answers were left unread".to_owned();

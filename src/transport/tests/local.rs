@@ -14,7 +14,7 @@ async fn a_client_in_the_process_is_served_as_over_a_connection_until_the_node_e
     };
     assert_eq!(subject, Subject::Node(NodeId(1)));
 
-    let ask = |id, length| WireRequest::from(Request { id, ask: RequestBody::Write(vec![0; length].into()) });
+    let ask = |id, length| Request::from(Request { id, ask: RequestBody::Write(vec![0; length].into()) });
     connection.send(vec![ask(1, 4), ask(2, 1 << 20), ask(3, 4)]).await;
     let refused = connection.responses().await.expect("the node runs");
     let because = Refused::ValueTooLarge { size_bytes: 1 << 20, limit_bytes: 8 };

@@ -12,7 +12,6 @@ mod large_answers;
 mod local;
 mod members;
 mod peers;
-mod released;
 mod strangers;
 mod successors;
 mod tcp;
@@ -132,7 +131,7 @@ impl Node {
         .await
     }
 
-    async fn wait_requests(&mut self) -> (ClientId, Vec<WireRequest>) {
+    async fn wait_requests(&mut self) -> (ClientId, Vec<Request>) {
         self.wait("requests", |event| match event {
             TransportEvent::ClientRequests { client, requests } => Some((client, requests)),
             _ => None,

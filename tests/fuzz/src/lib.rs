@@ -19,7 +19,7 @@ use raftctl_kv::codec::entry::{
     decode_config, decode_write, encode_config, encode_store_request, encode_update, take_order,
 };
 use raftctl_kv::codec::etcd_backup::{EtcdBackupError, Export, Imported, import};
-use raftctl_kv::codec::frame::{Chunks, Hello, MESSAGES_VERSION, split_frame};
+use raftctl_kv::codec::frame::{Chunks, Hello, split_frame};
 use raftctl_kv::codec::peer::{self, PEER_FRAME_BYTES_MAX};
 use raftctl_kv::codec::record::{KIND_MAX, LINK_ORIGIN};
 use raftctl_kv::codec::segment::SegmentReader;
@@ -140,7 +140,7 @@ pub fn request(input: &[u8]) {
     while let Ok(Some(arrived)) = reader.next(&mut buffer) {
         let Arrived::Request(request) = arrived else { continue };
         let mut again = BytesMut::new();
-        encode_request(request.clone(), MESSAGES_VERSION, &mut again);
+        encode_request(request.clone(), &mut again);
         let decoded = RequestReader::new(VALUE_BYTES_MAX).next(&mut again);
         assert_eq!(decoded, Ok(Some(Arrived::Request(request))));
     }
@@ -155,7 +155,7 @@ pub fn response(input: &[u8]) {
     let mut buffer = BytesMut::from(input);
     while let Ok(Some(response)) = split_response(&mut buffer) {
         let mut again = BytesMut::new();
-        encode_response(response.clone(), MESSAGES_VERSION, &mut again);
+        encode_response(response.clone(), &mut again);
         assert_eq!(split_response(&mut again), Ok(Some(response)));
     }
 }

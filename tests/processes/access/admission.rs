@@ -5,10 +5,10 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use raftctl_kv::api::{
-    Administration, Answer, CertifyRequest, Consistency, CutLinks, Keys, MemberChange, Query, Refused, RequestBody,
-    SettingsChange,
+    Administration, Answer, CertifyRequest, Consistency, CutLinks, Keys, MemberChange, Query, Refused, Request,
+    RequestBody, SettingsChange,
 };
-use raftctl_kv::codec::client::{Question, WireAnswer, WireAsk, WireRequest, encode_query};
+use raftctl_kv::codec::client::{Question, encode_query};
 use raftctl_kv::state_machine::{Command, Operation, StoreQuery, StoreRequest, Update, UserChange};
 use raftctl_raft::{Index, LogId, NodeId, Settings, SnapshotId};
 use raftctl_storage::layout::{NodeFile, identity_dir};
@@ -23,27 +23,26 @@ nodes: [{name: n1}, {name: n2}, {name: n3}, {name: n4, role: learner}]
 raft: {election_timeout: 5s}
 clients: {backup: {role: reader, backups: true}}";
 
-fn key_requests(key: &str) -> Vec<(String, WireAsk)> {
+fn key_requests(key: &str) -> Vec<(String, RequestBody)> {
     let (consistency, at_least) = (Consistency::Stale, Index(0));
     let command = raftctl_client::encode(&Update::Command(Command { key: key.into(), operation: Operation::Delete }));
-    let read = |query| WireAsk::Plain(RequestBody::Read { query, consistency, at_least });
-    let watch =
-        |keys| WireAsk::Plain(RequestBody::Watch { keys, after: at_least, previous: false, wait: Duration::ZERO });
+    let read = |query| RequestBody::Read { query, consistency, at_least };
+    let watch = |keys| RequestBody::Watch { keys, after: at_least, previous: false, wait: Duration::ZERO };
     let sums = Question::new(StoreQuery::Sums { prefix: key.into(), separator: b'/' }, consistency, at_least);
     let all = [
-        ("write", WireAsk::Plain(RequestBody::Write(command.clone()))),
-        ("traced write", WireAsk::Plain(RequestBody::Traced(command))),
+        ("write", RequestBody::Write(command.clone())),
+        ("traced write", RequestBody::Traced(command)),
         ("get", read(Query::Get { key: key.into() })),
         ("scan", read(Query::Scan { prefix: key.into(), after: None, limit: 1, keys_only: true })),
         ("watch", watch(Keys::One(key.into()))),
         ("watch prefix", watch(Keys::Prefix(key.into()))),
-        ("query", WireAsk::Query(encode_query(&sums))),
+        ("query", RequestBody::Query(encode_query(&sums))),
     ];
     all.map(|(name, ask)| (format!("{name} {key}"), ask)).into()
 }
 
 /// At a follower, none of these changes the answer to another one.
-fn requests(sender: &Identity, receiver: NodeId) -> Vec<(String, WireAsk)> {
+fn requests(sender: &Identity, receiver: NodeId) -> Vec<(String, RequestBody)> {
     let own_id = if let Subject::Node(id) = sender.subject() { *id } else { receiver };
     let renewal = sender.facts().renewal(SigningRequest::create().unwrap().der().unwrap());
     let of_admin = CertifyRequest { subject: "admin/other".to_owned(), ..renewal.clone() };
@@ -72,32 +71,29 @@ fn requests(sender: &Identity, receiver: NodeId) -> Vec<(String, WireAsk)> {
         ("heal", RequestBody::Heal { peers: Vec::new() }),
     ];
     let others = [
-        ("settings", WireAsk::ChangeSettings(Box::new(SettingsChange::new(Settings::default(), None)))),
-        ("set witness", WireAsk::SetWitness(String::new())),
-        ("check witness", WireAsk::CheckWitness),
-        ("probe witness", WireAsk::ProbeWitness { address: String::new(), marker: 0 }),
-        ("events", WireAsk::Story(Default::default())),
-        ("faults", WireAsk::InjectFaults(Box::default())),
-        ("client faults", WireAsk::ReadClientFaults),
-        ("read file", WireAsk::ReadFile(Default::default())),
-        ("list clients", WireAsk::ListClients),
-        ("share clients", WireAsk::ShareClients("".into())),
-        ("declare", WireAsk::Declare("".into())),
-        ("keep", WireAsk::Keep("".into())),
+        ("settings", RequestBody::ChangeSettings(Box::new(SettingsChange::new(Settings::default(), None)))),
+        ("set witness", RequestBody::SetWitness(String::new())),
+        ("check witness", RequestBody::CheckWitness),
+        ("probe witness", RequestBody::ProbeWitness { address: String::new(), marker: 0 }),
+        ("events", RequestBody::Story(Default::default())),
+        ("faults", RequestBody::InjectFaults(Box::default())),
+        ("client faults", RequestBody::ReadClientFaults),
+        ("read file", RequestBody::ReadFile(Default::default())),
+        ("list clients", RequestBody::ListClients),
+        ("share clients", RequestBody::ShareClients("".into())),
+        ("declare", RequestBody::Declare("".into())),
+        ("keep", RequestBody::Keep("".into())),
     ];
     let plain = plain.into_iter().chain(administration.map(|(name, ask)| (name, RequestBody::Administer(ask))));
-    let all = plain.map(|(name, ask)| (name, WireAsk::Plain(ask))).chain(others).map(|(name, ask)| (name.into(), ask));
+    let all = plain.map(|(name, ask)| (name, ask)).chain(others).map(|(name, ask)| (name.into(), ask));
     all.chain(key_requests("shop/a")).chain(key_requests("pay/a")).collect()
 }
 
-fn outcome(answer: &WireAnswer) -> &str {
+fn outcome(answer: &Answer) -> &str {
     match answer {
         // Without the name of the sender, so that equal refusals share a line.
-        WireAnswer::Plain(Answer::Refused(Refused::Denied { because })) => {
-            because.split_once(" is ").map_or(because, |(_, rest)| rest)
-        }
-        WireAnswer::Plain(answer) => answer.outcome(),
-        _ => "ok",
+        Answer::Refused(Refused::Denied { because }) => because.split_once(" is ").map_or(because, |(_, rest)| rest),
+        answer => answer.outcome(),
     }
 }
 
@@ -141,8 +137,8 @@ async fn each_identity_gets_the_recorded_answer_to_each_request() {
         let dialer = Dialer::new(identity.clone()).unwrap();
         let mut link = dialer.dial(&receiver.advertise, receiver.id, identity.cluster(), TIMEOUT).await.unwrap();
         for (id, (request, ask)) in (1..).zip(requests(&identity, receiver.id)) {
-            link.send([WireRequest { id, ask }]).unwrap();
-            let answers = tokio::time::timeout(TIMEOUT, link.wire_responses()).await.expect(&request).unwrap();
+            link.send([Request { id, ask }]).unwrap();
+            let answers = tokio::time::timeout(TIMEOUT, link.responses()).await.expect(&request).unwrap();
             table.entry((request, outcome(&answers[0].answer).to_owned())).or_default().push(sender);
         }
     }

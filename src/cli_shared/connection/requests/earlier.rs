@@ -55,7 +55,7 @@ pub async fn moment_in_logs(
 /// Whether the node that answers serves etcd's clients. It is only asked for a note, so no answer counts as no.
 async fn serves_etcd(context: &Context, client: &mut Client) -> bool {
     let answer = client.call(RequestBody::Status, Aim::Anyone, context.timeout_or(STATUS_TIMEOUT)).await;
-    answer.is_ok() && client.facts().values().any(|facts| facts.etcd.is_some())
+    answer.is_ok() && client.statuses().values().any(|facts| facts.etcd.is_some())
 }
 
 /// The revision for a read from the memory of a node.

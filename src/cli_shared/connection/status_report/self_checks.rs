@@ -1,15 +1,15 @@
 //! The lines of a status about the self-checks of the members.
 
 use raftctl_client::restarts::rough;
-use raftctl_client::view::{ChecksView, ClusterReport};
+use raftctl_client::view::{ChecksView, ClusterView};
 
-/// A member that answers, and its checks unless it is too old to make them.
-type Member<'a> = (&'a str, Option<&'a ChecksView>);
+/// A member that answers, and its checks.
+type Member<'a> = (&'a str, &'a ChecksView);
 
 /// One line with the oldest pass of each check, or with `has_details` one for each member. Exceptions follow.
-pub(super) fn lines(report: &ClusterReport, has_details: bool) -> Vec<String> {
-    let answering = report.members.iter().filter(|member| member.reachable);
-    let members: Vec<_> = answering.map(|member| (member.name.as_str(), report.checks.get(&member.id))).collect();
+pub(super) fn lines(report: &ClusterView, has_details: bool) -> Vec<String> {
+    let members: Vec<_> =
+        report.members.iter().filter_map(|member| Some((member.name.as_str(), member.checks.as_ref()?))).collect();
     Summary { now: &report.time, has_peers: report.members.len() > 1 }.lines(&members, has_details)
 }
 
@@ -20,21 +20,15 @@ struct Summary<'a> {
 
 impl Summary<'_> {
     fn lines(&self, members: &[Member<'_>], has_details: bool) -> Vec<String> {
-        let checking: Vec<_> = members.iter().filter_map(|(name, checks)| Some((*name, (*checks)?))).collect();
-        let all: Vec<&ChecksView> = checking.iter().map(|(_, checks)| *checks).collect();
+        let all: Vec<&ChecksView> = members.iter().map(|(_, checks)| *checks).collect();
         let mut lines = Vec::new();
         if has_details {
-            lines.extend(checking.iter().map(|(name, checks)| format!("{name} checked: {}", self.passes(&[checks]))));
+            lines.extend(members.iter().map(|(name, checks)| format!("{name} checked: {}", self.passes(&[checks]))));
         } else if !all.is_empty() {
             lines.push(format!("checked: {}", self.passes(&all)));
         }
-        let older: Vec<&str> = members.iter().filter(|(_, checks)| checks.is_none()).map(|(name, _)| *name).collect();
-        if !older.is_empty() {
-            lines.push(format!("not checked and not compared: {} (older version)", older.join(" ")));
-        }
-        for (name, checks) in checking {
-            let others = checks.not_compared.iter().map(String::as_str);
-            let others: Vec<&str> = others.filter(|other| !older.contains(other)).collect();
+        for (name, checks) in members {
+            let others = &checks.not_compared;
             if !others.is_empty() {
                 lines.push(format!("not compared: {name} with {} (another version)", others.join(" ")));
             }
@@ -74,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_summary_has_the_oldest_passes_the_older_members_and_the_repairs() {
+    fn the_summary_has_the_oldest_passes_the_members_of_another_version_and_the_repairs() {
         let at = |time: &str| Some(format!("2027-01-01T{time}Z"));
         let mut n1 = ChecksView::default();
         n1.memory_passed = at("11:59:55");
@@ -85,11 +79,12 @@ mod tests {
         n2.files_passed = at("09:00:00");
         n2.repairs = 2;
         n2.last_repair = at("11:00:00");
-        let members = [("n1", Some(&n1)), ("n2", Some(&n2)), ("n3", None)];
+        let members = [("n1", &n1), ("n2", &n2)];
         let summary = Summary { now: "2027-01-01T12:00:00Z", has_peers: true };
         let expected = [
             "checked: memory 19s ago, files not yet, comparison 10s ago",
-            "not checked and not compared: n3 (older version)",
+            "not compared: n1 with n3 (another version)",
+            "not compared: n2 with n3 (another version)",
             "repairs of n2: 2, the last 1h ago",
         ];
         assert_eq!(summary.lines(&members, false), expected);

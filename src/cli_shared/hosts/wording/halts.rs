@@ -1,6 +1,6 @@
 //! The error of a command that has stopped on its way. It says how far the command has come.
 
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_cluster::drive::Halt;
 use raftctl_cluster::plan::action::{Action, Condition, SiteAction};
 use raftctl_cluster::plan::finding::Refusal;
@@ -73,7 +73,7 @@ impl Words<'_> {
         }
     }
 
-    fn no_leader(&self, report: &ClusterReport) -> Failure {
+    fn no_leader(&self, report: &ClusterView) -> Failure {
         let empty = self.hosts.listed().filter(|site| site.answers() && site.node().is_none());
         let empty = empty.map(|site| format!("{} has no node: {}", site.route, site.why_empty()));
         let silent = self.hosts.silent().map(|site| format!("{} does not answer", site.route));

@@ -6,7 +6,7 @@ use std::time::Duration;
 use raftctl_admin::invitations::InvitationRequest;
 use raftctl_admin::permit::{self, PermitRequest, Purpose};
 use raftctl_backends::TOKEN_TTL;
-use raftctl_client::view::{ClusterReport, ClusterView};
+use raftctl_client::view::ClusterView;
 use raftctl_client::{Aim, Cause, ClientError};
 use raftctl_cluster::failures::unknown_member;
 use raftctl_cluster::local::{LocalCluster, LocalNode};
@@ -132,7 +132,7 @@ impl Operator for ClusterOperator<'_> {
         ProgressPrinter::new(&self.context).print(progress);
     }
 
-    fn watch(&self, timeout: Duration, done: &dyn Fn(&ClusterReport) -> bool) -> Result<ClusterReport, Failure> {
+    fn watch(&self, timeout: Duration, done: &dyn Fn(&ClusterView) -> bool) -> Result<ClusterView, Failure> {
         status_report::wait_for_report(&self.context, self.cluster, timeout, done)
     }
 
@@ -140,8 +140,8 @@ impl Operator for ClusterOperator<'_> {
         &self,
         node: &str,
         timeout: Duration,
-        done: &dyn Fn(&ClusterReport) -> bool,
-    ) -> Result<ClusterReport, Failure> {
+        done: &dyn Fn(&ClusterView) -> bool,
+    ) -> Result<ClusterView, Failure> {
         with_spinner(&self.context, &format!("{node} is catching up"), || self.watch(timeout, done))
     }
 
@@ -259,7 +259,7 @@ pub fn work_failure(context: &Context, work: &str, error: WorkError) -> Failure 
     }
 }
 
-fn node_needed(node: &str, report: &ClusterReport) -> Failure {
+fn node_needed(node: &str, report: &ClusterView) -> Failure {
     if !report.any_reachable() {
         return Failure::new(Code::QuorumAtRisk, format!("{node} was not restarted, because no node answers"))
             .cause("it is not known whether the cluster can spare it")

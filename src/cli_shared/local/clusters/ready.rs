@@ -23,7 +23,7 @@ pub fn wait_until_ready(
     is_interrupted: &dyn Fn() -> bool,
 ) -> Result<ClusterView, Failure> {
     let error = match ready::wait(&ClusterOperator::new(context, cluster, is_interrupted), without) {
-        Ok(report) => return Ok(report.view),
+        Ok(report) => return Ok(report),
         Err(error) => error,
     };
     let name = &cluster.name;

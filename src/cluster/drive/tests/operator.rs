@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use raftctl_admin::permit::Purpose;
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_diagnostic::Failure;
 use raftctl_kv::api::MemberChange;
 use raftctl_raft::{Config, NodeId, WitnessId};
@@ -31,7 +31,7 @@ impl Operator for &Command<'_> {
 
     fn report_progress(&self, _: Progress<'_>) {}
 
-    fn watch(&self, _: Duration, _: &dyn Fn(&ClusterReport) -> bool) -> Result<ClusterReport, Failure> {
+    fn watch(&self, _: Duration, _: &dyn Fn(&ClusterView) -> bool) -> Result<ClusterView, Failure> {
         self.alive()?;
         Ok(self.run.world.borrow().report(self.cluster.get().ok_or(Error::Lost)?))
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use raftctl_admin::permit::{PermitRequest, Purpose, TTL};
 use raftctl_admin::{Admin, Requests, StoredValue, WriteOutcome};
-use raftctl_client::view::ClusterReport;
+use raftctl_client::view::ClusterView;
 use raftctl_client::{Aim, Cause, ClientError};
 use raftctl_diagnostic::Failure;
 use raftctl_kv::api::{Administration, Answer};
@@ -74,7 +74,7 @@ impl Requests for ModelRequests<'_> {
         self.now += Duration::from_secs(2);
     }
 
-    async fn report(&mut self, _: Duration) -> Result<ClusterReport, Failure> {
+    async fn report(&mut self, _: Duration) -> Result<ClusterView, Failure> {
         self.command.map_or(Ok(()), |command| command.draw_fault(90))?;
         Ok(self.run.world.borrow().report(self.cluster))
     }

@@ -4,9 +4,9 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
-use raftctl_client::view::{ClusterReport, Evidence};
+use raftctl_client::view::{ClusterView, Evidence};
 use raftctl_client::{Cause, ClientError, Endpoint};
-use raftctl_kv::api::{MemberStatus, NodeFacts, NodeStatus, WitnessFacts};
+use raftctl_kv::api::{MemberHealth, MemberKind, MemberStatus, NodeState, NodeStatus, WitnessFacts};
 use raftctl_raft::quorum::majority;
 use raftctl_raft::{ClusterId, Config, Index, Member, NodeId, with_predecessor_name_restored};
 
@@ -317,10 +317,10 @@ impl World {
     }
 
     /// What `raftctl status` would find.
-    pub fn report(&self, at: usize) -> ClusterReport {
+    pub fn report(&self, at: usize) -> ClusterView {
         thread_local! {
             /// Few states occur, and judging them again would take a third of the model's time.
-            static REPORTS: RefCell<BTreeMap<String, ClusterReport>> = RefCell::default();
+            static REPORTS: RefCell<BTreeMap<String, ClusterView>> = RefCell::default();
         }
         let Cluster { config, leader, .. } = &self.clusters[at];
         let state = |Member { id, name, .. }: &Member| {
@@ -335,49 +335,49 @@ impl World {
         let key = config.members.iter().map(state).chain([format!("{:?}", self.witness_facts(at))]).collect();
         let mut report =
             REPORTS.with_borrow_mut(|reports| reports.entry(key).or_insert_with(|| self.judge(at)).clone());
-        for member in report.view.members.iter_mut().filter(|member| member.reachable) {
+        for member in report.members.iter_mut().filter(|member| member.reachable) {
             let id = config.member_named(&member.name).expect("it is a member").id;
             member.started = Some(self.starts(at, id).to_string());
             report.matched.insert(id, Index(self.clusters[at].index));
             if self.holder(at, id).and_then(|machine| machine.disk.as_ref()?.damage).is_some() {
-                report.checks.entry(member.id.clone()).or_default().needs_replacement = true;
+                member.checks.get_or_insert_default().needs_replacement = true;
             }
         }
         report
     }
 
-    fn judge(&self, at: usize) -> ClusterReport {
+    fn judge(&self, at: usize) -> ClusterView {
         let Cluster { config, leader, .. } = &self.clusters[at];
         let member_status = |member: &Member| MemberStatus {
             id: member.id,
             name: member.name.clone(),
-            role: if config.is_voter(member.id) { "voter" } else { "learner" }.to_owned(),
+            role: if config.is_voter(member.id) { MemberKind::Voter } else { MemberKind::Learner },
             matched: Some(Index(0)),
             last_contact_ms: self.process(at, member.id).map(|_| 0),
             rising: config.promotion_of(member.id).is_some(),
             ..MemberStatus::default()
         };
+        let standing = |member: &Member| match self.process(at, member.id) {
+            Some(_) => (member.id, MemberHealth::KeepsUp),
+            None => (member.id, MemberHealth::Silent),
+        };
         let answer = |member: &Member| {
             let status = self.process(at, member.id).map(|_| NodeStatus {
                 id: member.id,
                 name: member.name.clone(),
-                state: if *leader == Some(member.id) { "leader" } else { "follower" }.to_owned(),
+                state: if *leader == Some(member.id) { NodeState::Leader } else { NodeState::Follower },
                 leader: *leader,
                 quorum_contact: leader.is_some(),
                 members: config.members.iter().map(member_status).collect(),
+                standings: config.members.iter().map(standing).collect(),
+                witness: self.witness_facts(at),
                 ..NodeStatus::default()
             });
             let endpoint = Endpoint { id: member.id, name: member.name.clone(), address: String::new() };
             (endpoint, status.ok_or(ClientError::Unavailable(Cause::NoLeader)))
         };
         let answers: Vec<_> = config.members.iter().map(answer).collect();
-        let mut evidence = Evidence::default();
-        for member in config.members.iter().filter(|member| self.process(at, member.id).is_some()) {
-            let mut facts = NodeFacts::default();
-            facts.witness = self.witness_facts(at);
-            evidence.facts.extend(facts.witness.is_some().then_some((member.id, facts)));
-        }
-        ClusterReport::of(&answers, &evidence, &Default::default(), jiff::Timestamp::UNIX_EPOCH)
+        ClusterView::of(&answers, &Evidence::default(), &Default::default(), jiff::Timestamp::UNIX_EPOCH)
     }
 
     fn witness_facts(&self, at: usize) -> Option<WitnessFacts> {

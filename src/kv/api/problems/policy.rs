@@ -67,8 +67,8 @@ impl Policy {
     pub const ALL: &[Policy] = POLICIES;
 
     /// None if this version knows no problem with that code.
-    pub fn of(code: &str) -> Option<&'static Policy> {
-        POLICIES.iter().find(|policy| policy.code.as_str() == code)
+    pub fn of(code: Code) -> Option<&'static Policy> {
+        POLICIES.iter().find(|policy| policy.code == code)
     }
 }
 
@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     fn problem(code: Code, severity: Severity) -> Problem {
-        Problem::new(code.as_str(), severity, Some("n1"), "it is so", "do this")
+        Problem::new(code, severity, Some("n1"), "it is so", "do this")
     }
 
     fn blocked(problem: &Problem) -> Vec<Gate> {
@@ -117,7 +117,7 @@ mod tests {
             Code::BackupUnverified,
         ];
         for code in Code::ALL.iter().filter(|code| code.as_str().starts_with("E07")) {
-            assert_ne!(Policy::of(code.as_str()).is_some(), failures.contains(code), "{code}");
+            assert_ne!(Policy::of(*code).is_some(), failures.contains(code), "{code}");
         }
         assert!(POLICIES.is_sorted_by(|one, next| one.code < next.code));
     }

@@ -12,7 +12,6 @@ use super::messages::{
     SnapshotIdMessage, StageMessage, StepKind, StepMessage, StoryRequestMessage, TracedMessage,
     TransactionRejectedMessage, TransferMessage, ValueMessage, WatchKeys, WatchMessage, WrittenMessage,
 };
-use super::{WireAnswer, WireAsk};
 use crate::api::{
     Answer, Consistency, Keys, Query, Refused, RequestBody, SettingsChange, StoryPlace, StoryRequest, WriteTimings,
 };
@@ -20,25 +19,21 @@ use crate::codec::EntryError;
 use crate::codec::convert::{Convert, convert};
 use crate::state_machine::{Branch, Outcome, Rejection, StepOutcome, TransactionRejection};
 
-convert! { WireAsk = AskMessage {
-    (WireAsk::Query(question)) = (AskMessage::Query(question)),
-    [change] (WireAsk::ChangeSettings(change)) = (AskMessage::ChangeSettings(change)),
-    (WireAsk::SetWitness(address)) = (AskMessage::SetWitness(address)),
-    (WireAsk::Declare(change)) = (AskMessage::Declare(change)),
-    (WireAsk::Keep(request)) = (AskMessage::Keep(request)),
-    (WireAsk::CheckWitness) = (AskMessage::CheckWitness(Empty {})),
-    (WireAsk::ProbeWitness { address, marker }) = (AskMessage::ProbeWitness(ProbeMessage { address, marker })),
-    [wait] (WireAsk::Story(StoryRequest { after: StoryPlace { process, number }, detailed, wait }))
-        = (AskMessage::Story(StoryRequestMessage { process, number, detailed, wait_ms: wait })),
-    [request] (WireAsk::InjectFaults(request)) = (AskMessage::InjectFaults(request)),
-    [part] (WireAsk::ReadFile(part)) = (AskMessage::ReadFile(part)),
-    (WireAsk::ReadClientFaults) = (AskMessage::ReadClientFaults(Empty {})),
-    (WireAsk::ListClients) = (AskMessage::ListClients(Empty {})),
-    (WireAsk::ShareClients(list)) = (AskMessage::ShareClients(list)),
-    [body] (WireAsk::Plain(body)) = (body),
-} }
-
 convert! { RequestBody = AskMessage {
+    (RequestBody::Query(question)) = (AskMessage::Query(question)),
+    [change] (RequestBody::ChangeSettings(change)) = (AskMessage::ChangeSettings(change)),
+    (RequestBody::SetWitness(address)) = (AskMessage::SetWitness(address)),
+    (RequestBody::Declare(change)) = (AskMessage::Declare(change)),
+    (RequestBody::Keep(request)) = (AskMessage::Keep(request)),
+    (RequestBody::CheckWitness) = (AskMessage::CheckWitness(Empty {})),
+    (RequestBody::ProbeWitness { address, marker }) = (AskMessage::ProbeWitness(ProbeMessage { address, marker })),
+    [wait] (RequestBody::Story(StoryRequest { after: StoryPlace { process, number }, detailed, wait }))
+        = (AskMessage::Story(StoryRequestMessage { process, number, detailed, wait_ms: wait })),
+    [request] (RequestBody::InjectFaults(request)) = (AskMessage::InjectFaults(request)),
+    [part] (RequestBody::ReadFile(part)) = (AskMessage::ReadFile(part)),
+    (RequestBody::ReadClientFaults) = (AskMessage::ReadClientFaults(Empty {})),
+    (RequestBody::ListClients) = (AskMessage::ListClients(Empty {})),
+    (RequestBody::ShareClients(list)) = (AskMessage::ShareClients(list)),
     (RequestBody::Write(command)) = (AskMessage::Write(command)),
     (RequestBody::Traced(command)) = (AskMessage::Traced(command)),
     [query consistency] (RequestBody::Read { query, consistency, at_least: Index(at_least) })
@@ -88,13 +83,9 @@ impl Convert<SettingsChangeMessage> for SettingsChange {
     }
 }
 
-convert! { WireAnswer = AnswerMessage {
-    (WireAnswer::Found { result, at: Index(at) }) = (AnswerMessage::Found(FoundMessage { result, at })),
-    (WireAnswer::Story(text)) = (AnswerMessage::Story(text)),
-    [answer] (WireAnswer::Plain(answer)) = (answer),
-} }
-
 convert! { Answer = AnswerMessage {
+    (Answer::Found { result, at: Index(at) }) = (AnswerMessage::Found(FoundMessage { result, at })),
+    (Answer::Story(text)) = (AnswerMessage::Story(text)),
     [outcome] (Answer::Written { revision: Index(revision), term: Term(term), outcome })
         = (AnswerMessage::Written(WrittenMessage { revision, term, outcome: Some(outcome) })),
     [outcome receipt] (Answer::Traced { revision: Index(revision), term: Term(term), outcome, receipt })

@@ -1,70 +1,16 @@
-//! The table of `NodeFacts` on the wire: an additional field of a status, which older programs skip. A new fact needs one
-//! line here, beside its field in `api::NodeFacts`, which explains it.
+//! The messages for the parts of a status, and for injected faults.
 
-use raftctl_raft::{LogId, NodeId, Settings};
+use raftctl_diagnostic::Code;
+use raftctl_raft::NodeId;
 
 use super::messages::LinksMessage;
 use crate::api::problems::{self, Problem, Severity};
 use crate::api::{
-    ArchiveFacts, CheckFacts, FaultRequest, InjectedFaults, MemberHealth, NodeFacts, OldestState, ProgramFacts,
-    WitnessFacts,
+    ArchiveFacts, CheckFacts, FaultRequest, InjectedFaults, MemberHealth, OldestState, ProgramFacts, WitnessFacts,
 };
 use crate::codec::EntryError;
 use crate::codec::convert::{Convert, convert};
-use crate::codec::entry::config::SettingsMessage;
 use crate::codec::messages::message;
-
-message! { NodeFacts = FactsMessage {
-    problems: message repeated<ProblemMessage> = 1,
-    voter_sets: message repeated<VoterSetMessage> = 2,
-    standings: message repeated<StandingMessage> = 3,
-    apart_from: uint64 repeated = 4,
-    disk_needed_bytes: uint64 optional = 5,
-    settings: message optional<SettingsMessage> = 6,
-    etcd: string optional = 9,
-    faults: message optional<FaultsMessage> = 10,
-    etcd_auth: bool = 11,
-    program: message optional<ProgramFactsMessage> = 12,
-    witness: message optional<WitnessFactsMessage> = 13,
-    oldest_state: message optional<OldestStateMessage> = 14,
-    backup: message optional<ArchiveFactsMessage> = 50,
-    clock_ms: uint64 optional = 15,
-    build: string optional = 16,
-    has_secret: bool optional = 17,
-    secret_fingerprint: string optional = 18,
-    clients: uint32 = 19,
-    checks: message optional<CheckFactsMessage> = 20,
-    reports_expiries: bool = 23,
-    has_external_ca: bool = 40,
-} and {
-    /// The configuration entry that has these settings.
-    settings_index: uint64 = 7,
-    settings_term: uint64 = 8,
-} }
-
-/// Encodes facts. The entry that carries the settings has fields of its own in the message.
-pub(super) fn facts_to_message(facts: NodeFacts) -> FactsMessage {
-    let at = facts.settings.as_ref().map_or(LogId::ZERO, |(_, at)| *at);
-    FactsMessage { settings_index: at.index.0, settings_term: at.term.0, ..facts.to_message() }
-}
-
-pub(super) fn facts_from_message(message: FactsMessage) -> Result<NodeFacts, EntryError> {
-    let at = LogId::new(message.settings_index, message.settings_term);
-    let mut facts = NodeFacts::from_message(message)?;
-    facts.settings = facts.settings.map(|(settings, _)| (settings, at));
-    Ok(facts)
-}
-
-/// The conversion of the settings alone.
-impl Convert<SettingsMessage> for (Settings, LogId) {
-    fn to_message(self) -> SettingsMessage {
-        self.0.to_message()
-    }
-
-    fn from_message(message: SettingsMessage) -> Result<(Settings, LogId), EntryError> {
-        Ok((Settings::from_message(message)?, LogId::ZERO))
-    }
-}
 
 message! { ProgramFacts = ProgramFactsMessage {
     is_starting: bool = 1,
@@ -191,23 +137,25 @@ impl Convert<ProblemMessage> for Problem {
     fn to_message(self) -> ProblemMessage {
         let severity = self.sent_severity();
         let Problem { code, node, since, message, fix, .. } = self;
-        ProblemMessage { code: code.to_owned(), severity: severity.to_message(), node, since, message, fix }
+        ProblemMessage { code: code.as_str().to_owned(), severity: severity.to_message(), node, since, message, fix }
     }
 
     /// A later version may report problems whose codes this version does not know.
     fn from_message(message: ProblemMessage) -> Result<Problem, EntryError> {
         let ProblemMessage { code: named, severity, node, since, message, fix } = message;
         let severity = Severity::from_message(severity)?;
-        let known = problems::Policy::of(&named).map(|policy| policy.code.as_str());
+        let known = Code::parse(&named).filter(|code| problems::Policy::of(*code).is_some());
         let message = if known.is_some() { message } else { format!("{named}: {message}") };
-        Ok(Problem { code: known.unwrap_or(problems::UNKNOWN), severity, node, since, message, fix })
+        Ok(Problem { code: known.unwrap_or(Code::UnknownProblem), severity, node, since, message, fix, commands: None })
     }
 }
 
-/// Facts of which none is empty but the problems, for tests.
+/// A status in which no field of `FactsMessage` is empty but the problems, for tests.
 #[cfg(test)]
-pub(super) fn sample(faults: InjectedFaults) -> NodeFacts {
-    NodeFacts {
+pub(super) fn sample(faults: InjectedFaults) -> crate::api::NodeStatus {
+    use raftctl_raft::{LogId, Settings};
+
+    crate::api::NodeStatus {
         clients: 1_000,
         checks: Some(CheckFacts { compared_ms: Some(9), not_compared: vec![NodeId(2)], ..CheckFacts::default() }),
         settings: Some((Settings::default(), LogId::new(7, 2))),
@@ -240,9 +188,9 @@ pub(super) fn sample(faults: InjectedFaults) -> NodeFacts {
         backup: Some(ArchiveFacts { until_ms: Some(9), gaps: vec![(3, 5)], ..ArchiveFacts::default() }),
         clock_ms: Some(1_766_000_000_001),
         build: Some("0123456789ab".to_owned()),
-        reports_expiries: true,
         has_external_ca: true,
-        has_secret: Some(true),
+        has_secret: true,
         secret_fingerprint: Some("0123456789abcdef".to_owned()),
+        ..Default::default()
     }
 }

@@ -4,7 +4,7 @@
 
 use raftctl_raft::NodeId;
 
-use super::{WireAsk, decode_query};
+use super::decode_query;
 use crate::api::{Administration, CertifyRequest, Keys, MemberChange, Query, RequestBody, Right};
 use crate::codec::EntryError;
 use crate::codec::entry::{LoggedWrite, decode_command};
@@ -64,68 +64,50 @@ pub enum Effect {
     EachTime,
 }
 
-impl WireAsk {
+impl RequestBody {
     #[inline]
     pub fn policy(&self) -> Policy<'_> {
+        use Administration::{AuthorityKey, Certify, Change, Config, Renew, Sign, Succeed};
         use Effect::{EachTime, Idempotent, Nothing};
+        use RequestBody::{
+            Administer, ChangeSettings, CheckWitness, Cut, Declare, Heal, InjectFaults, Keep, ListClients, Metrics,
+            ProbeWitness, Read, ReadClientFaults, ReadFile, SetWitness, ShareClients, Snapshot, SnapshotPart, Status,
+            Story, Traced, Transfer, Watch, Write,
+        };
         use Scope::{Cluster, Everything, Public};
-        use Senders::{Admins, BackupReaders, Leader, Members, Readers};
+        use Senders::{
+            Admins, AdminsAndHolder, AdminsAndNode, AdminsAndVoters, BackupReaders, Leader, Members, Readers, Writers,
+        };
+        const ADMIN: &str = "administration";
         let (kind, senders, scope, effect) = match self {
-            WireAsk::Plain(body) => return policy_of(body),
-            WireAsk::Query(question) => ("read", Readers, Scope::Query(question), Nothing),
-            // The caller reads the settings again before it repeats such a request.
-            WireAsk::ChangeSettings(_) => ("administration", Admins, Cluster, EachTime),
-            WireAsk::SetWitness(_) | WireAsk::Declare(_) | WireAsk::Keep(_) => {
-                ("administration", Admins, Cluster, Idempotent)
+            Write(command) | Traced(command) => ("write", Writers, Scope::Command(command), EachTime),
+            Read { query: Query::Get { key }, .. } => ("read", Readers, Scope::Key(key), Nothing),
+            Read { query: Query::Scan { prefix, .. }, .. } => ("read", Readers, Scope::Prefix(prefix), Nothing),
+            RequestBody::Query(question) => ("read", Readers, Scope::Query(question), Nothing),
+            Watch { keys: Keys::One(key), .. } => ("watch", Readers, Scope::Key(key), Nothing),
+            Watch { keys: Keys::Prefix(prefix), .. } => ("watch", Readers, Scope::Prefix(prefix), Nothing),
+            // Every client must find the members and the leader.
+            Status | CheckWitness => ("status", Readers, Public, Nothing),
+            Administer(Config) => (ADMIN, Readers, Public, Nothing),
+            Metrics | ListClients => ("status", Readers, Cluster, Nothing),
+            Story(_) => ("status", Readers, Everything, Nothing),
+            ShareClients(_) => ("status", Members, Cluster, Nothing),
+            Snapshot { .. } | SnapshotPart { .. } | ReadFile(_) => ("snapshot", BackupReaders, Everything, Nothing),
+            Transfer { .. } => ("transfer", Admins, Cluster, EachTime),
+            Cut { .. } | Heal { .. } | InjectFaults(_) | ReadClientFaults => ("cut", Admins, Cluster, Nothing),
+            // The caller reads the settings again before it repeats a change of them.
+            ChangeSettings(_) | Administer(Succeed) => (ADMIN, Admins, Cluster, EachTime),
+            Administer(Sign(_)) => (ADMIN, Admins, Cluster, Nothing),
+            // A limited identity is never an admin, so it can only get a copy of its own certificate.
+            Administer(Certify(request)) => (ADMIN, AdminsAndHolder(request), Public, Nothing),
+            Administer(AuthorityKey) => (ADMIN, AdminsAndVoters, Cluster, Nothing),
+            Administer(Change(MemberChange::Remove(id))) => (ADMIN, AdminsAndNode(*id), Cluster, Idempotent),
+            Administer(Change(_) | Renew) | SetWitness(_) | Declare(_) | Keep(_) => {
+                (ADMIN, Admins, Cluster, Idempotent)
             }
-            WireAsk::ProbeWitness { .. } => ("administration", Leader, Cluster, Nothing),
-            WireAsk::CheckWitness => ("status", Readers, Public, Nothing),
-            WireAsk::Story(_) => ("status", Readers, Everything, Nothing),
-            WireAsk::ListClients => ("status", Readers, Cluster, Nothing),
-            WireAsk::ShareClients(_) => ("status", Members, Cluster, Nothing),
-            WireAsk::InjectFaults(_) | WireAsk::ReadClientFaults => ("cut", Admins, Cluster, Nothing),
-            WireAsk::ReadFile(_) => ("snapshot", BackupReaders, Everything, Nothing),
+            ProbeWitness { .. } => (ADMIN, Leader, Cluster, Nothing),
         };
         Policy { kind, senders, scope, effect }
-    }
-}
-
-#[inline]
-fn policy_of(body: &RequestBody) -> Policy<'_> {
-    use Administration::{AuthorityKey, Certify, Change, Config, Renew, Sign, Succeed};
-    use Effect::{EachTime, Idempotent, Nothing};
-    use RequestBody::{
-        Administer, Cut, Heal, Metrics, Read, Snapshot, SnapshotPart, Status, Traced, Transfer, Watch, Write,
-    };
-    use Scope::{Cluster, Everything, Public};
-    use Senders::{Admins, AdminsAndHolder, AdminsAndNode, AdminsAndVoters, BackupReaders, Readers, Writers};
-    let (senders, scope, effect) = match body {
-        Write(command) | Traced(command) => (Writers, Scope::Command(command), EachTime),
-        Read { query: Query::Get { key }, .. } | Watch { keys: Keys::One(key), .. } => {
-            (Readers, Scope::Key(key), Nothing)
-        }
-        Read { query: Query::Scan { prefix, .. }, .. } | Watch { keys: Keys::Prefix(prefix), .. } => {
-            (Readers, Scope::Prefix(prefix), Nothing)
-        }
-        // Every client must find the members and the leader.
-        Status | Administer(Config) => (Readers, Public, Nothing),
-        Metrics => (Readers, Cluster, Nothing),
-        Snapshot { .. } | SnapshotPart { .. } => (BackupReaders, Everything, Nothing),
-        Transfer { .. } | Administer(Succeed) => (Admins, Cluster, EachTime),
-        Cut { .. } | Heal { .. } | Administer(Sign(_)) => (Admins, Cluster, Nothing),
-        // A limited identity is never an admin, so it can only get a copy of its own certificate.
-        Administer(Certify(request)) => (AdminsAndHolder(request), Public, Nothing),
-        Administer(AuthorityKey) => (AdminsAndVoters, Cluster, Nothing),
-        Administer(Change(MemberChange::Remove(id))) => (AdminsAndNode(*id), Cluster, Idempotent),
-        Administer(Change(_) | Renew) => (Admins, Cluster, Idempotent),
-    };
-    Policy { kind: body.kind(), senders, scope, effect }
-}
-
-impl RequestBody {
-    /// The right that a client needs for this request.
-    pub fn right(&self) -> Right {
-        policy_of(self).senders.right().unwrap_or(Right::Administer)
     }
 }
 

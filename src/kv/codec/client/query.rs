@@ -32,7 +32,7 @@ impl Question {
     }
 }
 
-/// Encodes a query for `WireAsk::Query`.
+/// Encodes a query for `RequestBody::Query`.
 pub fn encode_query(question: &Question) -> Bytes {
     QuestionMessage::encode_to_vec(&question.clone().to_message()).into()
 }
@@ -56,7 +56,7 @@ convert! { StoreQuery = QueryKind {
     [separator] (StoreQuery::Sums { prefix, separator }) = (QueryKind::Sums(SumsMessage { prefix, separator })),
 } }
 
-/// Encodes the result of a query for `WireAnswer::Found`.
+/// Encodes the result of a query for `Answer::Found`.
 pub fn encode_found(result: QueryResult) -> Vec<u8> {
     encode_page(result, Vec::new())
 }

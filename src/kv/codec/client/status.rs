@@ -1,16 +1,69 @@
-//! The table of a node's status on the wire. `api::NodeStatus` explains the fields. The facts that newer versions add to
-//! a status have a field of their own, which older programs skip.
+//! The table of a node's status on the wire. `api::NodeStatus` explains the fields.
 
-use raftctl_raft::Index;
+use raftctl_raft::{Index, LogId, Settings};
 
-use super::facts::FactsMessage;
+use super::facts::{
+    ArchiveFactsMessage, CheckFactsMessage, FaultsMessage, OldestStateMessage, ProblemMessage, ProgramFactsMessage,
+    StandingMessage, VoterSetMessage, WitnessFactsMessage,
+};
 use super::messages::LinksMessage;
-use crate::api::{CutLinks, MemberStatus, NodeStatus};
-use crate::codec::EntryError;
+use crate::api::{CutLinks, MemberKind, MemberStatus, NodeState, NodeStatus};
 use crate::codec::convert::{Convert, convert};
+use crate::codec::entry::config::SettingsMessage;
 use crate::codec::messages::message;
+use crate::codec::{EntryError, previous_release};
 
-message! { NodeStatus = StatusMessage {
+/// As `message!`, for a status. Its fields are in two messages, and the second is a field of the first.
+macro_rules! status {
+    (
+        { $($(#[$doc:meta])* $field:ident: $kind:ident $($label:ident)* $(<$of:ident>)? = $tag:tt,)* }
+        { $($inner:ident: $inner_kind:ident $($inner_label:ident)* $(<$inner_of:ident>)? = $inner_tag:tt,)* }
+    ) => {
+        message! { StatusMessage {
+            $($(#[$doc])* $field: $kind $($label)* $(<$of>)? = $tag,)*
+            facts: message optional boxed<FactsMessage> = 42,
+        } }
+
+        message! { FactsMessage {
+            $($inner: $inner_kind $($inner_label)* $(<$inner_of>)? = $inner_tag,)*
+            settings: message optional<SettingsMessage> = 6,
+            /// The configuration entry that has these settings.
+            settings_index: uint64 = 7,
+            settings_term: uint64 = 8,
+            has_secret: bool optional = 17,
+            reports_expiries: bool = 23,
+        } }
+
+        impl Convert<StatusMessage> for NodeStatus {
+            fn to_message(self) -> StatusMessage {
+                let (settings, at) = self.settings.unzip();
+                let at = at.unwrap_or(LogId::ZERO);
+                let facts = FactsMessage {
+                    $($inner: self.$inner.to_message(),)*
+                    settings: settings.map(Convert::to_message),
+                    settings_index: at.index.0,
+                    settings_term: at.term.0,
+                    has_secret: Some(self.has_secret),
+                    reports_expiries: previous_release::REPORTS_EXPIRIES,
+                };
+                StatusMessage { $($field: self.$field.to_message(),)* facts: Some(Box::new(facts)) }
+            }
+
+            fn from_message(message: StatusMessage) -> Result<NodeStatus, EntryError> {
+                let facts = message.facts.unwrap_or_default();
+                let at = LogId::new(facts.settings_index, facts.settings_term);
+                Ok(NodeStatus {
+                    $($field: Convert::from_message(message.$field)?,)*
+                    $($inner: Convert::from_message(facts.$inner)?,)*
+                    settings: facts.settings.map(Settings::from_message).transpose()?.map(|settings| (settings, at)),
+                    has_secret: facts.has_secret == Some(true),
+                })
+            }
+        }
+    };
+}
+
+status! { {
     cluster: string = 1,
     cluster_id: string = 2,
     name: string = 3,
@@ -53,9 +106,46 @@ message! { NodeStatus = StatusMessage {
     authority_expires: string optional = 39,
     cert_serial: string optional = 40,
     cert_issuer: string optional = 41,
-} and {
-    facts: message optional boxed<FactsMessage> = 42,
+} {
+    problems: message repeated<ProblemMessage> = 1,
+    voter_sets: message repeated<VoterSetMessage> = 2,
+    standings: message repeated<StandingMessage> = 3,
+    apart_from: uint64 repeated = 4,
+    disk_needed_bytes: uint64 optional = 5,
+    etcd: string optional = 9,
+    faults: message optional<FaultsMessage> = 10,
+    etcd_auth: bool = 11,
+    program: message optional<ProgramFactsMessage> = 12,
+    witness: message optional<WitnessFactsMessage> = 13,
+    oldest_state: message optional<OldestStateMessage> = 14,
+    backup: message optional<ArchiveFactsMessage> = 50,
+    clock_ms: uint64 optional = 15,
+    build: string optional = 16,
+    secret_fingerprint: string optional = 18,
+    clients: uint32 = 19,
+    checks: message optional<CheckFactsMessage> = 20,
+    has_external_ca: bool = 40,
 } }
+
+impl Convert<String> for NodeState {
+    fn to_message(self) -> String {
+        self.word().to_owned()
+    }
+
+    fn from_message(word: String) -> Result<NodeState, EntryError> {
+        Ok(NodeState::from_word(&word).unwrap_or_default())
+    }
+}
+
+impl Convert<String> for MemberKind {
+    fn to_message(self) -> String {
+        self.word().to_owned()
+    }
+
+    fn from_message(word: String) -> Result<MemberKind, EntryError> {
+        Ok(MemberKind::from_word(&word).unwrap_or_default())
+    }
+}
 
 message! { MemberStatus = MemberStatusMessage {
     id: uint64 = 1,

@@ -303,12 +303,12 @@ impl World {
     }
 
     pub fn reports(&self, at: usize, code: &str) -> bool {
-        self.problems(at).iter().any(|problem| problem.code == code)
+        self.problems(at).iter().any(|problem| problem.code.as_str() == code)
     }
 
     pub fn facts(&self, at: usize) -> raftctl_kv::api::CheckFacts {
         let now = self.cluster.machines[at].clock.local(self.cluster.now);
-        self.replica(at).and_then(|replica| replica.facts(now).checks).unwrap_or_default()
+        self.replica(at).and_then(|replica| replica.status(now).checks).unwrap_or_default()
     }
 
     pub fn describe(&self) -> String {
