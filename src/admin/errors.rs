@@ -2,7 +2,7 @@
 
 use raftctl_client::{Cause, ClientError};
 use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
-use raftctl_diagnostic::{Code, Failure};
+use raftctl_diagnostic::{Circumstance, Code, Failure};
 use raftctl_kv::api::{ChangeProblem, Reason};
 
 /// Advice for silent nodes, besides starting them.
@@ -17,6 +17,10 @@ pub fn failure(what: &str, error: &ClientError) -> Failure {
         }
         ClientError::Unavailable(_) if error.lacks_memory() => without_effect(Code::MemoryFull)
             .fix(("give the nodes more memory, or delete keys: ", raftctl("explain").with(Code::MemoryFull))),
+        ClientError::Unavailable(Cause::Refused { because, .. }) if because.is(Reason::Damage) => Failure {
+            circumstance: Some(Circumstance::StateDamaged),
+            ..without_effect(Code::NoEffect).fix(wait_for_writes())
+        },
         ClientError::Unavailable(Cause::PinnedToFollower { .. }) => {
             without_effect(Code::NoEffect).fix("omit --node, or use --node leader")
         }
@@ -35,7 +39,7 @@ pub fn failure(what: &str, error: &ClientError) -> Failure {
         ClientError::Denied(Cause::Unreachable { source, .. }) if source.is_other_cluster() => {
             Failure::new(Code::CertificateRefused, UNKNOWN_CA).because(error).fix(new_identity())
         }
-        ClientError::Denied(_) => not_accepted(error),
+        ClientError::Denied(_) => not_accepted(error, error.reason()),
         ClientError::KeyTooLarge { .. } | ClientError::ValueTooLarge { .. } => {
             Failure::new(Code::TooLarge, format!("{what} is too large")).because(error)
         }
@@ -44,10 +48,18 @@ pub fn failure(what: &str, error: &ClientError) -> Failure {
                 .because(error)
                 .fix(format!("read the current keys, then continue with --from {oldest} or later"))
         }
-        ClientError::Invalid { .. } => {
-            Failure::new(Code::InvalidRequest, format!("{what} was refused")).because_node_says(error)
+        ClientError::Invalid { because } => {
+            let fix = match because.reason {
+                Some(Reason::AwaitsSignature) => Some(raftctl("cert sign").with("--ca DIR").into()),
+                Some(Reason::NoCaKey) => Some(raftctl("cert issue").with("--ca DIR").into()),
+                Some(Reason::RotationOpen) => {
+                    Some(("finish it: ", raftctl("cert rotate").with("--ca --finish")).into())
+                }
+                _ => None,
+            };
+            Failure { fix, ..Failure::new(Code::InvalidRequest, format!("{what} was refused")).because(error) }
         }
-        ClientError::Forbidden { because } if Reason::Quota.is_in(because) => {
+        ClientError::Forbidden { because } if because.is(Reason::Quota) => {
             Failure::new(Code::PermissionDenied, format!("{what} is not allowed"))
                 .because(error)
                 .fix(("delete keys of this client, or raise its `quota`; an admin sees its use with ", raftctl("top")))
@@ -59,7 +71,7 @@ pub fn failure(what: &str, error: &ClientError) -> Failure {
             ))
         }
         ClientError::Unchanged { problem, .. } => Failure::new(problem.error_code(), format!("{what} was refused"))
-            .because_node_says(error)
+            .because(error)
             .fix(advice_after_refusal(*problem)),
     }
 }
@@ -95,11 +107,14 @@ pub fn unexpected_answer(what: &str) -> Failure {
 }
 
 /// The failure for a certificate that the nodes refuse.
-pub fn not_accepted(error: &(dyn std::error::Error + 'static)) -> Failure {
-    Failure::new(Code::CertificateRefused, "the cluster does not accept this client").because(error).fix((
-        "it may need a new identity, or an entry under `clients:`; the log of the node has the reason. See ",
-        raftctl("explain").with(Code::CertificateRefused),
-    ))
+pub fn not_accepted(error: &(dyn std::error::Error + 'static), reason: Option<Reason>) -> Failure {
+    let circumstance = (reason == Some(Reason::Undeclared)).then_some(Circumstance::ClientUndeclared);
+    let failure =
+        Failure::new(Code::CertificateRefused, "the cluster does not accept this client").because(error).fix((
+            "it may need a new identity, or an entry under `clients:`; the log of the node has the reason. See ",
+            raftctl("explain").with(Code::CertificateRefused),
+        ));
+    Failure { circumstance, ..failure }
 }
 
 /// The failure for a certificate that is valid except for its time.
@@ -151,7 +166,7 @@ pub fn repeat_only_if_harmless() -> Advice {
 
 #[cfg(test)]
 mod tests {
-    use raftctl_kv::api::{MEMORY_REASON, Refused};
+    use raftctl_kv::api::Refused;
     use raftctl_raft::Index;
 
     use super::*;
@@ -170,10 +185,10 @@ mod tests {
             (Refused::Busy, ClientError::Unavailable(Cause::Busy { node: node.clone() })),
             (Refused::DiskFull, ClientError::Unavailable(Cause::DiskFull { node: node.clone() })),
             (
-                Refused::Unavailable { because: format!("{MEMORY_REASON}1 MiB") },
+                Refused::without_memory("1 MiB"),
                 ClientError::Unavailable(Cause::Refused {
                     node: node.clone(),
-                    because: format!("{MEMORY_REASON}1 MiB"),
+                    because: Reason::Memory.because("1 MiB"),
                 }),
             ),
             (Refused::Unknown, ClientError::Unknown(Cause::LeadershipLost { node })),
@@ -181,9 +196,18 @@ mod tests {
             (Refused::SessionExpired { log_time_ms: 1 }, ClientError::SessionExpired),
             (Refused::Compacted { oldest: Index(7) }, ClientError::Compacted { oldest: 7 }),
             too_large,
-            (Refused::Invalid { because: because.clone() }, ClientError::Invalid { because: because.clone() }),
-            (Refused::Denied { because: because.clone() }, ClientError::Forbidden { because: because.clone() }),
-            (Refused::Unchanged { problem, because: because.clone() }, ClientError::Unchanged { problem, because }),
+            (
+                Refused::Invalid { because: because.clone().into() },
+                ClientError::Invalid { because: because.clone().into() },
+            ),
+            (
+                Refused::Denied { because: because.clone().into() },
+                ClientError::Forbidden { because: because.clone().into() },
+            ),
+            (
+                Refused::Unchanged { problem, because: because.clone().into() },
+                ClientError::Unchanged { problem, because: because.into() },
+            ),
         ] {
             assert_eq!(refused.code(), failure("it", &error).code.as_str(), "{refused:?}");
         }

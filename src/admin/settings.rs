@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use raftctl_client::{ClientError, SettingsInForce};
-use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::WitnessFacts;
 use raftctl_raft::{ENTRY_VERSION_OF_DECLARATIONS, LogId, Settings};
@@ -53,7 +53,7 @@ impl Admin<'_> {
         &mut self,
         make: &dyn Fn(&Settings) -> Result<Settings, Failure>,
     ) -> Result<LogId, Failure> {
-        let invalid = |failure: Failure| ClientError::Invalid { because: failure.cause.unwrap_or(failure.what) };
+        let invalid = |failure: Failure| ClientError::Invalid { because: failure.cause.unwrap_or(failure.what).into() };
         let timeout = self.timeout_or(REQUEST_TIMEOUT);
         let changed = self.client().change_settings(|in_force| make(in_force).map_err(invalid), timeout).await;
         changed.map_err(|error| failure(CHANGE, &error))
@@ -128,7 +128,7 @@ impl Admin<'_> {
         match error {
             ClientError::Invalid { because } => {
                 Failure::new(Code::WitnessUnusable, "the cluster cannot use this witness")
-                    .cause(self.local_facts().evidence.wording.of(Advice::of_node(because)))
+                    .cause(&because.text)
                     .fix(("see the requirements for a witness: ", raftctl("explain").with(Code::WitnessUnusable)))
             }
             error => failure("the witness change", error),

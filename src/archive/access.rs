@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::{fmt, fs};
 
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_kv::codec::text;
 use raftctl_storage::disk::{self, RealDisk};
 use raftctl_storage::layout::{BackupConfig, NodeFile, backup_stores, files, identity_dir};
@@ -211,7 +212,7 @@ impl Access {
         let Some((folder, id)) = needed.into_iter().find(|(_, id)| !ids.contains(id)) else { return Ok(()) };
         Err(ArchiveError::unavailable(
             format!("objects in {folder} still need the former key {id}"),
-            "keep that key in `backup.old_key_file` until `raftctl snapshot list` no longer shows it",
+            ("keep that key in `backup.old_key_file` until `", raftctl("snapshot list"), "` no longer shows it"),
         ))
     }
 

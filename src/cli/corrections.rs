@@ -11,6 +11,7 @@ use raftctl_cli_shared::text::hints::stop_or_remove;
 use raftctl_cli_shared::text::typed_line::TypedLine;
 use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
+use raftctl_kv::codec::settings::UnitError;
 
 use crate::habits::{command_places, context_text, refusal_of, translated};
 use crate::help;
@@ -139,8 +140,7 @@ pub fn own_options_after_separator(line: &TypedLine) -> Vec<Range<usize>> {
 /// The line with the value that the parser's error proposes, such as `60s` for `60`, if that makes it valid.
 pub fn with_meant_value(error: &clap::Error, line: &TypedLine) -> Option<TypedLine> {
     let wrong = context_text(error, ContextKind::InvalidValue)?;
-    let reason = std::error::Error::source(error)?.to_string();
-    let meant = reason.split_once("did you mean `")?.1.strip_suffix("`?")?;
+    let meant = std::error::Error::source(error)?.downcast_ref::<UnitError>()?.meant()?;
     // The same word may also be the key or the value.
     line.0.iter().enumerate().find_map(|(at, word)| {
         let option = word.strip_suffix(&wrong).filter(|start| start.is_empty() || start.ends_with('='))?;

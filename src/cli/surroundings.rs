@@ -11,7 +11,7 @@ use raftctl_cli_shared::targets::{saved_contexts, selection};
 use raftctl_cli_shared::text::typed_line::TypedLine;
 use raftctl_cluster::make::read_record;
 use raftctl_cluster::quoting::quoted_path;
-use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::advice::{raftctl, shell};
 use raftctl_diagnostic::{Code, Failure};
 
 use crate::habits::{command_places, refusal_of};
@@ -98,7 +98,7 @@ fn refuse_other_file(typed: &TypedLine, environment: &Environment) -> Result<(),
     }
     if Path::new(OTHER).exists() {
         return Err(Failure::new(Code::Usage, format!("commands of docker compose read ./{FILE}, not ./{OTHER}"))
-            .fix(format!("mv {OTHER} {FILE}")));
+            .fix(shell(format!("mv {OTHER} {FILE}"))));
     }
     let here = std::env::current_dir().unwrap_or_default();
     if let Some(project) = here.ancestors().find(|folder| folder.join(FILE).exists()) {

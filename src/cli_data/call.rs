@@ -10,10 +10,10 @@ use raftctl_cli_shared::connection::remote;
 use raftctl_cli_shared::connection::requests::write::settle;
 use raftctl_cli_shared::local::clusters::options_beside_program;
 use raftctl_cli_shared::targets::selection;
-use raftctl_client::{ClientError, DataRequest, Done};
+use raftctl_client::{Cause, ClientError, DataRequest, Done};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_kv::api::Unavailability;
+use raftctl_kv::api::Reason;
 use raftctl_kv::codec::text::TextReader;
 use raftctl_kv::state_machine::ProgramAnswer;
 use raftctl_node::program::lines::{as_json, json_string};
@@ -114,9 +114,9 @@ fn request(arguments: &Args) -> Result<Vec<u8>, Failure> {
 /// The failure of a request to the program. The cluster may take writes although the program makes no progress.
 fn failure(context: &Context, what: &str, error: &ClientError) -> Failure {
     let failure = remote::failure(what, error);
-    let Some(why) = error.unavailability() else { return failure };
+    let ClientError::Unavailable(Cause::Refused { because, .. }) = error else { return failure };
     let here = selection::target(context).ok().and_then(|target| target.cluster);
-    match here.filter(|_| why == Unavailability::NoProgram) {
+    match here.filter(|_| because.is(Reason::NoProgram)) {
         Some(cluster) => {
             let options = format!("-d --cluster {} --program COMMAND", cluster.name);
             failure.fix((

@@ -17,7 +17,7 @@ use raftctl_inspect::identify::{Finding, IdentifyError, identify_with_progress};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::nodes::Nodes;
 use raftctl_inspect::rescue::Sources;
-use raftctl_recovery::log_failures::{AFTER_DAMAGE, archive_failure, unusable_file};
+use raftctl_recovery::log_failures::{after_damage, archive_failure, unusable_file};
 use raftctl_storage::disk::RealDisk;
 
 mod archive;
@@ -109,9 +109,9 @@ fn damage_failure(damaged: &Finding, arguments: &[PathBuf]) -> Failure {
     let rescue = raftctl("snapshot save").with(format_args!("rescued.db --from {}", paths.join(" ")));
     match file.kind {
         _ if damaged.kind == "etcd-member" => failure.fix(("keep a copy, and rescue the remaining data with ", rescue)),
-        "segment" | "log-directory" | "data-directory" | "node-directory" | "etcd-log" => failure.fix(AFTER_DAMAGE),
+        "segment" | "log-directory" | "data-directory" | "node-directory" | "etcd-log" => failure.fix(after_damage()),
         "snapshot" if damaged.kind == "bundle" || Source::at(&file.path).data_dir().is_some() => {
-            failure.fix(AFTER_DAMAGE)
+            failure.fix(after_damage())
         }
         "hard-state" | "starts" => failure.fix(AFTER_DAMAGED_STATE),
         "node-file" | "certificate" | "private-key" => failure.fix(AFTER_DAMAGED_IDENTITY),

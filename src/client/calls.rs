@@ -122,5 +122,5 @@ impl Client {
 }
 
 pub(crate) fn unexpected_response(what: &str) -> ClientError {
-    ClientError::Invalid { because: format!("{what} got an unexpected response") }
+    ClientError::Invalid { because: format!("{what} got an unexpected response").into() }
 }

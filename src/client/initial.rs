@@ -50,7 +50,7 @@ impl Initial {
                 let last = items.last().filter(|_| more).map(|item| item.key.clone());
                 (items, last, at)
             }
-            _ => return Err(ClientError::Invalid { because: "a read got an unexpected response".to_owned() }),
+            _ => return Err(ClientError::Invalid { because: "a read got an unexpected response".into() }),
         };
         self.pages.push((last, at));
         Ok(items.into_iter().map(as_change).collect())

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use raftctl_kv::api::Reason;
+use raftctl_kv::api::Explanation;
 use raftctl_kv::codec::join::{Admitted, JoinAnswer, JoinRequest};
 use raftctl_kv::codec::token::Token;
 use raftctl_raft::{ClusterId, ENTRY_VERSION_NEWEST, StorageId};
@@ -44,31 +44,14 @@ pub enum RefusedToJoin {
     #[error("the node that answers does not belong to the token's cluster")]
     Impostor(#[source] JoinError),
     #[error("{because}")]
-    Refused { because: String },
+    Refused { because: Explanation },
     #[error("the cluster did not admit the node in time: {because}")]
-    Late { because: String },
+    Late { because: Explanation },
     #[error("cannot use its certificate")]
     Identity(#[from] IdentityError),
 }
 
-/// Why a cluster has refused a node, as far as callers act on it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum JoinRefusal {
-    /// A member has the node's name. The reason has the command that replaces this member.
-    NameTaken,
-    Other,
-}
-
-impl RefusedToJoin {
-    /// The meaning of the reason in `Refused`; none for all other errors.
-    pub fn refusal(&self) -> Option<JoinRefusal> {
-        match self {
-            RefusedToJoin::Refused { because } if Reason::NameTaken.is_in(because) => Some(JoinRefusal::NameTaken),
-            RefusedToJoin::Refused { .. } => Some(JoinRefusal::Other),
-            _ => None,
-        }
-    }
-}
+impl RefusedToJoin {}
 
 /// Sends the request to the members that the token names until one of them answers. If the answer is lost, a repeated
 /// request gets the same one. While the cluster makes the node wait, `report` gets the reason, and each other reason.
@@ -80,7 +63,7 @@ pub async fn join(
     token: &Token,
     node: &JoiningNode,
     timeout: Duration,
-    report: impl Fn(&str),
+    report: impl Fn(&Explanation),
 ) -> Result<Member, RefusedToJoin> {
     let deadline = Instant::now() + timeout;
     let key = SigningRequest::create()?;
@@ -96,7 +79,7 @@ pub async fn join(
     };
     let mut addresses = token.addresses.clone();
     let (mut last, mut unanswered, mut has_found_member) = (None, None, false);
-    let mut waits_for: Option<String> = None;
+    let mut waits_for: Option<Explanation> = None;
     for attempt in 0.. {
         let address = addresses[attempt % addresses.len()].clone();
         let left = deadline.saturating_duration_since(Instant::now());
@@ -128,17 +111,17 @@ pub async fn join(
                 addresses.retain(|one| *one != address);
                 let next = (attempt + 1) % (addresses.len() + 1);
                 addresses.insert(next, address);
-                last = Some(Ok("the leader was not found".to_owned()));
+                last = Some(Ok("the leader was not found".into()));
             }
             Ok(JoinAnswer::Later { because }) => {
                 if waits_for.as_ref() != Some(&because) {
                     report(&because);
                 }
-                waits_for = Some(because);
+                waits_for = Some(because.text.into());
                 tokio::time::sleep(RETRY_AFTER).await;
             }
             Ok(JoinAnswer::Refused { because }) => return Err(RefusedToJoin::Refused { because }),
-            Err(error) => return Err(RefusedToJoin::Refused { because: error.to_string() }),
+            Err(error) => return Err(RefusedToJoin::Refused { because: error.to_string().into() }),
         }
     }
     // The last attempt says little: it may have reached a follower, or the deadline may have cut it short.
@@ -146,11 +129,12 @@ pub async fn join(
 }
 
 /// The error after the last attempt. `unanswered` is the error of an attempt that may have admitted the node.
-fn out_of_time(last: Option<Result<String, JoinError>>, unanswered: Option<String>) -> RefusedToJoin {
+fn out_of_time(last: Option<Result<Explanation, JoinError>>, unanswered: Option<String>) -> RefusedToJoin {
     match (last, unanswered) {
-        (Some(Ok(because)), _) | (Some(Err(_)), Some(because)) => RefusedToJoin::Late { because },
+        (Some(Ok(because)), _) => RefusedToJoin::Late { because },
+        (Some(Err(_)), Some(because)) => RefusedToJoin::Late { because: because.into() },
         (Some(Err(error)), None) => RefusedToJoin::Unreachable(error),
-        (None, _) => RefusedToJoin::Late { because: "there was no time left for a request".to_owned() },
+        (None, _) => RefusedToJoin::Late { because: "there was no time left for a request".into() },
     }
 }
 
@@ -186,14 +170,14 @@ mod tests {
         let RefusedToJoin::Late { because } = out_of_time(nobody(), Some("n1 did not answer".to_owned())) else {
             panic!("the cluster may have admitted the node")
         };
-        assert_eq!(because, "n1 did not answer");
+        assert_eq!(because, "n1 did not answer".into());
     }
 
     #[test]
     fn a_node_of_another_cluster_ends_the_attempts_only_if_no_other_address_is_left() {
         let stranger = || JoinError::WrongAuthority {
             address: ([127, 0, 0, 1], 7101).into(),
-            because: "the certificate is from an unknown authority".to_owned(),
+            because: "the certificate is from an unknown authority".into(),
         };
         assert!(unless_hopeless(stranger(), true).is_ok(), "the next address may be that of a member");
         assert!(matches!(unless_hopeless(stranger(), false), Err(RefusedToJoin::Impostor(_))));

@@ -4,7 +4,7 @@
 //! Pure: the caller passes in the time and the records.
 
 use raftctl_diagnostic::Code;
-use raftctl_diagnostic::advice::{Wording, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_kv::api::problems::{Problem, Severity};
 use serde::{Deserialize, Serialize};
 
@@ -46,15 +46,10 @@ impl NodeRestarts {
 }
 
 /// Adds a problem for each node that died recently. A node that is down has a problem already, which says more.
-pub(crate) fn add_problems(
-    problems: &mut Vec<Problem>,
-    restarts: &[NodeRestarts],
-    now: jiff::Timestamp,
-    wording: &Wording,
-) {
+pub(crate) fn add_problems(problems: &mut Vec<Problem>, restarts: &[NodeRestarts], now: jiff::Timestamp) {
     for one in restarts.iter().filter(|one| one.next_start.is_some() || one.is_recent(now)) {
         let (name, why, times) = (&one.node, one.why(), one.times());
-        let fix = wording.of(raftctl("cluster logs").with(name));
+        let fix = Advice::from(raftctl("cluster logs").with(name));
         let silent = problems
             .iter_mut()
             .find(|problem| problem.code == Code::MemberSilent && problem.node.as_ref() == Some(name));
@@ -99,8 +94,8 @@ mod tests {
         let down =
             Problem::new(Code::MemberSilent, Severity::Error, Some("n2"), "n2 is down", "raftctl cluster start n2");
         let mut problems = Vec::from_iter(is_down.then_some(down));
-        add_problems(&mut problems, std::slice::from_ref(restarts), now.parse().unwrap(), &Wording::default());
-        problems.into_iter().map(|problem| (problem.code.as_str(), problem.message, problem.fix)).collect()
+        add_problems(&mut problems, std::slice::from_ref(restarts), now.parse().unwrap());
+        problems.into_iter().map(|problem| (problem.code.as_str(), problem.message, problem.fix.to_string())).collect()
     }
 
     #[test]

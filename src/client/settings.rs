@@ -59,14 +59,14 @@ impl Client {
             };
             if config.settings_history.is_empty() {
                 let because = "the cluster has no history of its settings, or this identity is limited".to_owned();
-                return Err(ClientError::Invalid { because });
+                return Err(ClientError::Invalid { because: because.into() });
             }
             if in_force.is_committed && in_force.at == at {
                 return Ok(config.settings_history);
             }
             if deadline.saturating_duration_since(Instant::now()) < RETRY_AFTER {
                 let because = "a change of the configuration is not committed yet".to_owned();
-                return Err(ClientError::Unavailable(Cause::Refused { node: reply.node, because }));
+                return Err(ClientError::Unavailable(Cause::Refused { node: reply.node, because: because.into() }));
             }
             tokio::time::sleep(RETRY_AFTER).await;
         }

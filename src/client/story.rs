@@ -232,7 +232,7 @@ impl Subscription {
                     continue;
                 }
                 Ok(Answer::Refused(Refused::Denied { because })) => {
-                    self.send(News::Refused { because }).await?;
+                    self.send(News::Refused { because: because.text }).await?;
                     // Keeps the connection: if the client closed it, the caller would get `News::Away`.
                     sleep(REQUEST_AGAIN_AFTER).await;
                     continue;

@@ -8,7 +8,7 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use raftctl_diagnostic::Code;
-use raftctl_diagnostic::advice::{Advice, Wording, raftctl};
+use raftctl_diagnostic::advice::{Advice, Wording, elsewhere, last_resort, raftctl};
 use raftctl_kv::api::judgement::{Known, Voter};
 use raftctl_kv::api::problems::{self, Problem, Severity};
 use raftctl_kv::api::{
@@ -242,12 +242,7 @@ impl ClusterView {
         view.copy_judgement(&judgement);
         view.next_stop = view.next_stop(known().filter_map(|status| status.authority_expires.clone()).min());
         view.problems = view.problems(answers, leader, evidence, &judgement);
-        restarts::add_problems(
-            &mut view.problems,
-            evidence.restarts.as_deref().unwrap_or_default(),
-            now,
-            &evidence.wording,
-        );
+        restarts::add_problems(&mut view.problems, evidence.restarts.as_deref().unwrap_or_default(), now);
         view.witness = WitnessView::of(answers, &view, &judgement);
         if view.witness.as_ref().is_some_and(|witness| witness.used) {
             // With a witness, two voters do tolerate a failure.
@@ -255,6 +250,9 @@ impl ClusterView {
         }
         view.problems.extend(witness::split_problem(answers));
         view.problems.extend(view.backup.iter().flat_map(|backup| backup.problems(answers)));
+        for problem in &mut view.problems {
+            problem.fix = evidence.wording.complete(std::mem::take(&mut problem.fix));
+        }
         ClusterView { judgement, restarts: evidence.restarts.clone(), ..view }
     }
 }
@@ -451,9 +449,8 @@ impl ClusterView {
         let known = answers.iter().filter_map(|(_, status)| status.as_ref().ok());
         let election_timeout_ms = known.filter(|one| one.is_leader()).map(|one| one.election_timeout_ms).max();
         let fresh_ms = u64::from(HEARD_TIMEOUTS) * election_timeout_ms.unwrap_or_default();
-        let wording = &evidence.wording;
         let refusing = refused.iter().flatten().next().filter(|_| self.has_majority_with(&refused));
-        let mut problems = Vec::from_iter(self.writes_problem(judgement, refusing, wording));
+        let mut problems = Vec::from_iter(self.writes_problem(judgement, refusing));
         for (member, refused) in self.members.iter().zip(refused) {
             // The certificate problem of one member may be the reason why several cannot be asked.
             let keeps_up = judgement.voters.iter().any(|voter| voter.name == member.name && voter.standing.counts());
@@ -464,11 +461,11 @@ impl ClusterView {
             problems.extend(problem.filter(|problem| !problems.contains(problem)));
         }
         for status in answers.iter().filter_map(|(_, status)| status.as_ref().ok()) {
-            problems.extend(problems::of_node(status, wording));
+            problems.extend(problems::of_node(status));
         }
-        add_reported(answers, evidence, &mut problems);
+        add_reported(answers, &mut problems);
         let of_voters: Vec<Problem> =
-            judgement.voters.iter().filter_map(|voter| self.voter_problem(voter, &problems, wording)).collect();
+            judgement.voters.iter().filter_map(|voter| self.voter_problem(voter, &problems)).collect();
         problems.extend(of_voters);
         if let Some(voters) = self.voters
             && voters.is_multiple_of(2)
@@ -476,8 +473,8 @@ impl ClusterView {
             let message = format!("{voters} voters tolerate no more failures than {} would", voters - 1);
             problems.push(Problem::new(Code::EvenVoters, Severity::Info, None, message, "use an odd number of voters"));
         }
-        problems.extend(self.digest_problems(&problems, wording));
-        problems.extend(self.version_problem(wording));
+        problems.extend(self.digest_problems(&problems));
+        problems.extend(self.version_problem());
         // Commands name the first problem as the cause, and this one explains why there is no leader.
         problems.sort_by_key(|problem| core::cmp::Reverse((problem.severity, problem.code == Code::BehindArchive)));
         problems
@@ -493,7 +490,7 @@ impl ClusterView {
 
     /// The problem of a voter that answers this client but does not count towards a majority, unless a known problem
     /// explains it already.
-    fn voter_problem(&self, voter: &Voter, known: &[Problem], wording: &Wording) -> Option<Problem> {
+    fn voter_problem(&self, voter: &Voter, known: &[Problem]) -> Option<Problem> {
         let (name, leader) = (voter.name.as_str(), self.leader.as_deref()?);
         let is_cut = known
             .iter()
@@ -521,7 +518,7 @@ impl ClusterView {
             MemberHealth::Silent if !is_cut && !has_just_started => (
                 Severity::Error,
                 format!("{name} is reachable from here, but {leader}, the leader, cannot reach it"),
-                wording.of(("check the network between them: ", raftctl("cluster logs").with(name))),
+                Advice::from(("check the network between them: ", raftctl("cluster logs").with(name))),
             ),
             MemberHealth::Behind => (
                 Severity::Warning,
@@ -529,7 +526,7 @@ impl ClusterView {
                     true => format!("{name}, the leader, does not keep up with its writes"),
                     false => format!("{name} does not keep up with {leader}, the leader"),
                 },
-                "wait, or check its disk and its log".to_owned(),
+                "wait, or check its disk and its log".into(),
             ),
             _ => return None,
         };
@@ -543,7 +540,7 @@ impl ClusterView {
     }
 
     /// The problem that the cluster cannot use new kinds of entries until every member understands them.
-    fn version_problem(&self, wording: &Wording) -> Option<Problem> {
+    fn version_problem(&self) -> Option<Problem> {
         let spoken = || self.members.iter().filter_map(|member| member.speaks);
         let (oldest, newest) = (spoken().min()?, spoken().max()?);
         let behind: Vec<&str> =
@@ -552,7 +549,7 @@ impl ClusterView {
         let message = format!(
             "log entries are supported up to version {oldest} by {behind}, and up to {newest} by others; new kinds are rejected"
         );
-        let fix = wording.of((
+        let fix = Advice::from((
             "upgrade all nodes; on hosts, see ",
             raftctl("cluster upgrade").with("--help"),
             "; on this machine: ",
@@ -564,7 +561,7 @@ impl ClusterView {
 
 /// Adds the problems that nodes report themselves. Several nodes may report the same one; the leader's report comes
 /// first.
-fn add_reported(answers: &Answers, evidence: &Evidence, problems: &mut Vec<Problem>) {
+fn add_reported(answers: &Answers, problems: &mut Vec<Problem>) {
     let known = answers.iter().filter_map(|(_, status)| status.as_ref().ok());
     let (leading, others): (Vec<_>, Vec<_>) = known.partition(|status| status.is_leader());
     for status in leading.into_iter().chain(others) {
@@ -576,8 +573,7 @@ fn add_reported(answers: &Answers, evidence: &Evidence, problems: &mut Vec<Probl
                 one.code == problem.code && one.node == problem.node && one.severity >= problem.severity
             };
             if !problems[..of_others].iter().any(is_same) {
-                let fix = evidence.wording.of(Advice::of_node(&problem.fix));
-                problems.push(Problem { fix, ..problem.clone() });
+                problems.push(problem.clone());
             }
         }
     }
@@ -589,27 +585,35 @@ fn is_voter(member: &MemberView) -> bool {
 
 /// The problem of a member that does not answer. `heard_by` is the leader that is in touch with it.
 fn member_problem(member: &MemberView, heard_by: Option<&str>, evidence: &Evidence) -> Option<Problem> {
-    let (name, wording) = (member.name.as_str(), &evidence.wording);
+    let name = member.name.as_str();
     if !member.reachable && evidence.hidden.contains(&member.name) {
         let message = format!("{name} does not answer here: it runs in another container or on another machine");
         let fix = format!("run raftctl there, or make {} reachable from here", member.address);
         return Some(Problem::new(Code::MemberSilent, Severity::Error, Some(name), message, fix));
     }
     if member.fault == Some(MemberFault::Paused) {
-        let fix = wording.of(raftctl("cluster resume").with(name));
+        let fix = Advice::from(raftctl("cluster resume").with(name));
         return Some(Problem::new(Code::MemberPaused, Severity::Error, Some(name), format!("{name} is paused"), fix));
     }
     if !member.reachable && heard_by.is_none() && !is_for_others(&member.address) {
         let message = format!("{name} does not answer: its advertised address {} is unreachable", member.address);
         let restart = raftctl("node").with("--data-dir DIR --advertise HOST:PORT");
-        let fix = wording.of(("on its machine: ", restart, "; or remove it: ", raftctl("member remove").with(name)));
+        let fix = Advice::from((
+            "on its machine: ",
+            elsewhere(restart),
+            "; or remove it: ",
+            raftctl("member remove").with(name),
+        ));
         return Some(Problem::new(Code::AddressUnreachable, Severity::Error, Some(name), message, fix));
     }
-    let start = start_advice(member, evidence).map(|advice| wording.of(advice));
+    let start = start_advice(member, evidence);
     if !member.reachable && !is_voter(member) && heard_by.is_none() {
         let message = format!("{name} is a learner and does not answer; it cannot become a voter until it does");
         let fix = start.unwrap_or_else(|| {
-            wording.of(("start it again; only if it is gone for good: ", raftctl("member remove").with(name)))
+            Advice::from((
+                "start it again; only if it is gone for good: ",
+                last_resort(raftctl("member remove").with(name)),
+            ))
         });
         return Some(Problem::new(Code::LearnerSilent, Severity::Warning, Some(name), message, fix));
     }
@@ -622,16 +626,18 @@ fn member_problem(member: &MemberView, heard_by: Option<&str>, evidence: &Eviden
                     "unless it has just stopped, check whether a firewall or a wrong address blocks UDP from this \
                      machine to {}",
                     member.address
-                ),
+                )
+                .into(),
             ),
             (Some(start), _) => (format!("{name} does not answer"), start),
             _ if member.data_dir.is_none() => (
                 format!("{name} does not answer"),
-                format!("check that it is running, and that firewalls allow UDP traffic to {}", member.address),
+                format!("check that it is running, and that firewalls allow UDP traffic to {}", member.address).into(),
             ),
-            _ => {
-                (format!("{name} does not answer"), wording.of(("check its log: ", raftctl("cluster logs").with(name))))
-            }
+            _ => (
+                format!("{name} does not answer"),
+                Advice::from(("check its log: ", raftctl("cluster logs").with(name))),
+            ),
         };
         let severity = if is_voter(member) { Severity::Error } else { Severity::Warning };
         return Some(Problem::new(Code::MemberSilent, severity, Some(name), message, fix));
@@ -814,7 +820,7 @@ mod tests {
         let view = view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
         let codes = |view: &ClusterView| view.problems.iter().map(|one| one.code.as_str()).collect::<Vec<_>>();
         assert_eq!(codes(&view), ["E0714", "E0704", "E0715"]);
-        assert!(view.problems[0].fix.ends_with("raftctl member remove n3"), "{:?}", view.problems[0]);
+        assert!(view.problems[0].fix.to_string().ends_with("raftctl member remove n3"), "{:?}", view.problems[0]);
         for (_, status) in answers.iter_mut() {
             let Ok(status) = status else { continue };
             (status.election_timeout_ms, status.members[2].last_contact_ms) = (500, Some(20));
@@ -883,20 +889,22 @@ mod tests {
 
     #[test]
     fn a_wrong_clock_is_reported_if_no_member_can_answer() {
-        let because = "expired; compare the clocks of both machines".to_owned();
-        let source = DialError::Untrusted { address: "127.0.0.1:7101".parse().unwrap(), because }.into();
+        let because = raftctl_kv::api::Reason::Clocks.because("it is not valid now");
+        let source =
+            DialError::Untrusted { address: "127.0.0.1:7101".parse().unwrap(), because: because.into() }.into();
         let cause = Cause::Unreachable { node: "n1".to_owned(), source };
         let answers: Vec<_> =
             answers(&[]).into_iter().map(|(node, _)| (node, Err(ClientError::Denied(cause.clone())))).collect();
         let problems = view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH).problems;
         assert_eq!(problems.iter().map(|one| one.code.as_str()).collect::<Vec<_>>(), ["E0701", "E0613"]);
-        assert!(problems.iter().all(|one| one.fix.starts_with("correct the clock")));
+        assert!(problems.iter().all(|one| one.fix.to_string().starts_with("correct the clock")));
     }
 
     #[test]
     fn a_member_whose_certificate_nobody_accepts_is_not_blamed_on_the_network() {
         let because = "invalid peer certificate: BadSignature".to_owned();
-        let source = DialError::Untrusted { address: "127.0.0.1:7103".parse().unwrap(), because }.into();
+        let source =
+            DialError::Untrusted { address: "127.0.0.1:7103".parse().unwrap(), because: because.into() }.into();
         let refused = ClientError::Denied(Cause::Unreachable { node: "n3".to_owned(), source });
         let codes = |view: &ClusterView| {
             view.problems
@@ -925,7 +933,7 @@ mod tests {
         silent[2].1 = Err(refused);
         let why_no_writes = view_of(&silent).problems.swap_remove(0);
         assert!(
-            why_no_writes.code == Code::NotWritable && why_no_writes.fix.starts_with("start the nodes"),
+            why_no_writes.code == Code::NotWritable && why_no_writes.fix.to_string().starts_with("start the nodes"),
             "{why_no_writes:?}"
         );
     }
@@ -1044,11 +1052,15 @@ mod tests {
             view.problems.iter().find(|one| one.code.as_str() == "E0701").map(|one| one.fix.clone()).unwrap()
         };
         let process = |running, paused| LocalProcess { running, paused, ..LocalProcess::default() };
-        assert!(fix(&BTreeMap::from([(NodeId(2), process(false, false))])).contains("cluster start"));
-        assert!(fix(&BTreeMap::from([(NodeId(2), process(true, true))])).contains("cluster resume"));
-        assert!(fix(&BTreeMap::from([(NodeId(2), process(false, false))])).contains("raftctl recover"));
+        assert!(fix(&BTreeMap::from([(NodeId(2), process(false, false))])).to_string().contains("cluster start"));
+        assert!(fix(&BTreeMap::from([(NodeId(2), process(true, true))])).to_string().contains("cluster resume"));
+        assert!(fix(&BTreeMap::from([(NodeId(2), process(false, false))])).to_string().contains("raftctl recover"));
         let unknown = fix(&BTreeMap::new());
-        assert!(unknown.contains("do not answer") && unknown.contains("partition") && !unknown.contains("recover"));
+        assert!(
+            unknown.to_string().contains("do not answer")
+                && unknown.to_string().contains("partition")
+                && !unknown.to_string().contains("recover")
+        );
     }
 
     #[test]
@@ -1067,9 +1079,9 @@ mod tests {
             answers[2].0.address = address.to_owned();
             view_of(&answers).problems.iter().find(|one| one.node.is_some()).map(|one| one.fix.clone()).unwrap()
         };
-        assert!(fix("10.0.0.3:7101").contains("allow UDP traffic to 10.0.0.3:7101"));
+        assert!(fix("10.0.0.3:7101").to_string().contains("allow UDP traffic to 10.0.0.3:7101"));
         for nobody in ["0.0.0.0:7101", "[::]:7101"] {
-            assert!(fix(nobody).contains("--advertise HOST:PORT"), "{nobody}");
+            assert!(fix(nobody).to_string().contains("--advertise HOST:PORT"), "{nobody}");
         }
     }
 
@@ -1088,9 +1100,9 @@ mod tests {
         };
         assert_eq!(problems(["a", "a", "a"], None), []);
         let [outvoted] = &problems(["a", "b", "a"], None)[..] else { panic!("one member differs") };
-        assert!(outvoted.node.as_deref() == Some("n2") && !outvoted.fix.contains("stop"), "{outvoted:?}");
+        assert!(outvoted.node.as_deref() == Some("n2") && !outvoted.fix.to_string().contains("stop"), "{outvoted:?}");
         let [undecided] = &problems(["a", "b", "c"], None)[..] else { panic!("the cluster has one problem") };
-        assert!(undecided.node.is_none() && undecided.fix.starts_with("stop writing"), "{undecided:?}");
+        assert!(undecided.node.is_none() && undecided.fix.to_string().starts_with("stop writing"), "{undecided:?}");
         for (hashes, reported) in [(["a", "b", "a"], ("E0761", Some("n2"))), (["a", "b", "c"], ("E0708", None))] {
             let messages: Vec<String> = problems(hashes, Some(reported)).into_iter().map(|one| one.message).collect();
             assert_eq!(messages, ["by n2"]);

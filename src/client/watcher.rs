@@ -54,7 +54,7 @@ impl Watcher {
                 self.after = self.after.max(up_to);
                 Ok(changes)
             }
-            _ => Err(ClientError::Invalid { because: "a watch got an unexpected response".to_owned() }),
+            _ => Err(ClientError::Invalid { because: "a watch got an unexpected response".into() }),
         }
     }
 }

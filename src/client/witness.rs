@@ -72,7 +72,7 @@ impl Client {
         if status_in(reply)?.speaks < ENTRY_VERSION_OF_WITNESS {
             let because =
                 format!("{node}, the leader, runs an older version that does not support a witness; upgrade it first");
-            return Err(ClientError::Invalid { because });
+            return Err(ClientError::Invalid { because: because.into() });
         }
         match self.call(RequestBody::SetWitness(address.to_owned()), Aim::Leader, timeout).await? {
             Reply { answer: Answer::Administered(AdministrationAnswer::Changed { at }), .. } => Ok(at),

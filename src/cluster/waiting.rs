@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
+use raftctl_kv::codec::previous_release::advice_in;
 use raftctl_system::process::start_of;
 use raftctl_transport::identity::Handover;
 use serde::de::DeserializeOwned;
@@ -18,13 +19,14 @@ const PREFIX: &str = ".waiting-";
 const CONFLICT_PREFIX: &str = ".conflict-";
 
 /// The remedy for peers in different clusters.
-pub const CONFLICT_FIX: &str = "after a recovery or a restore, first give the peers a minute to join; \
-    if this lasts, compare the keys of both with `raftctl scan --consistency stale`, and delete the data of the peers in the cluster that you do not want; \
-    on Kubernetes, `kubectl delete pod --grace-period=1` ends pods that stay Terminating";
+pub fn conflict_fix() -> Advice {
+    ("after a recovery or a restore, first give the peers a minute to join; if this lasts, compare the keys of both with `", raftctl("scan").with("--consistency stale"), "`, and delete the data of the peers in the cluster that you do not want; on Kubernetes, `kubectl delete pod --grace-period=1` ends pods that stay Terminating").into()
+}
 
 /// The remedy for a container whose data is damaged.
-pub const DAMAGE_FIX: &str = "run `raftctl status` in another container; if the cluster is writable, delete this one and its volume\n\
-    otherwise keep the volume, and follow docs/emergencies/lost-quorum.md";
+pub fn damage_fix() -> Advice {
+    ("run `", raftctl("status"), "` in another container; if the cluster is writable, delete this one and its volume\notherwise keep the volume, and follow docs/emergencies/lost-quorum.md").into()
+}
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Waiting {
@@ -115,12 +117,12 @@ impl Waiting {
         if self.is_damaged {
             let what =
                 format!("{} cannot start with its data, so the state of {} is unknown here", self.name, self.cluster);
-            let fix = self.fix.clone().unwrap_or_else(|| DAMAGE_FIX.to_owned());
+            let fix = self.fix.as_deref().map_or_else(damage_fix, advice_in);
             return Failure::new(Code::WaitsForPeers, what).cause(self.reason.clone()).fix(fix);
         }
         Failure::new(Code::WaitsForPeers, format!("{} of {} has no data, and waits", self.name, self.cluster))
             .cause(self.reason.clone())
-            .fix(self.fix.clone().map_or_else(|| raftctl("explain").with(Code::WaitsForPeers).into(), Advice::from))
+            .fix(self.fix.as_deref().map_or_else(|| raftctl("explain").with(Code::WaitsForPeers).into(), advice_in))
     }
 }
 

@@ -4,18 +4,14 @@
 //! printer adds the rest: the cluster, and safeguards such as `--dry-run`.
 
 use core::fmt::{self, Debug, Display};
-use core::ops::Range;
 use std::borrow::Cow;
 use std::ffi::OsString;
 use std::sync::Arc;
 
-use serde::{Serialize, Serializer};
-
-/// Commands with subcommands, as far as nodes name them in their advice.
-const PARENT_COMMANDS: [&str; 8] = ["cert", "cluster", "config", "leader", "log", "member", "snapshot", "token"];
+use serde::{Deserialize, Serialize, Serializer};
 
 /// A command of raftctl with its options and arguments, as a user types it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CommandLine {
     /// The words of the command, such as `cluster start`.
     pub command: Cow<'static, str>,
@@ -72,11 +68,11 @@ impl Display for CommandLine {
 }
 
 /// The user's own command, with changes. Its values are not quoted, because the printer does that.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SameCommand(Vec<Change>);
 
 /// An option is named by its long form, such as `--file`, and a positional argument by its field, such as `file`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Change {
     Set(String, Option<OsString>),
     Remove(String),
@@ -154,33 +150,52 @@ impl Display for SameCommand {
 /// What a user can do next. Texts, commands and tuples of them convert to it:
 /// `("start it: ", raftctl("cluster start").with("n1")).into()`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Advice(Vec<Part>);
+pub struct Advice(pub Vec<Part>);
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Part {
+/// Nodes and agents send the parts, so their names are part of the protocol.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Part {
     Text(String),
     Line(CommandLine),
     Same(SameCommand),
     Implied(SameCommand),
     /// A command that needs no more options.
     Written(String),
-    LastResort(Advice),
+    Marked(Mark, Vec<Part>),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Mark {
+    LastResort,
+    Elsewhere,
+    Shell,
 }
 
 /// Marks the commands of an advice as right only under a condition that only the user can know.
 pub fn last_resort(advice: impl Into<Advice>) -> Advice {
-    Advice(vec![Part::LastResort(advice.into())])
+    Advice(vec![Part::Marked(Mark::LastResort, advice.into().0)])
+}
+
+/// Marks the commands of an advice as meant for another machine.
+pub fn elsewhere(advice: impl Into<Advice>) -> Advice {
+    Advice(vec![Part::Marked(Mark::Elsewhere, advice.into().0)])
+}
+
+/// Marks an advice as one line for a shell, which may join commands of raftctl and of other programs.
+pub fn shell(advice: impl Into<Advice>) -> Advice {
+    Advice(vec![Part::Marked(Mark::Shell, advice.into().0)])
 }
 
 /// A command in the text of an advice.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mention {
-    /// Its bytes in the text; empty if the text only implies it.
-    pub range: Range<usize>,
     pub line: String,
+    /// Whether the text only implies it.
+    pub is_implied: bool,
     /// Whether it is the user's own command, with changes.
     pub is_same: bool,
     pub is_last_resort: bool,
+    pub is_elsewhere: bool,
 }
 
 /// A command in advice, for scripts.
@@ -205,46 +220,17 @@ pub enum CommandKind {
 }
 
 impl Advice {
-    /// Finds the commands in advice that a node has sent as text. A node does not know how its cluster is selected
-    /// where the advice is read.
-    pub fn of_node(text: &str) -> Advice {
-        let mut parts = Vec::new();
-        let mut rest = text;
-        while let Some((before, after)) = rest.split_once("raftctl ") {
-            let (line, end) = after.split_at(command_length(after));
-            let words: Vec<&str> = line.split(' ').collect();
-            let count = if PARENT_COMMANDS.contains(&words[0]) { words.len().min(2) } else { 1 };
-            let command = match &words[..] {
-                ["cluster", "up", "FILE", rest @ ..] => raftctl("cluster up").with_cluster_file().with(rest.join(" ")),
-                _ => CommandLine { arguments: words[count..].join(" "), ..raftctl(words[..count].join(" ")) },
-            };
-            parts.extend([Part::Text(before.to_owned()), Part::Line(command)]);
-            rest = end;
-        }
-        parts.push(Part::Text(rest.to_owned()));
-        Advice(parts)
-    }
-
     /// Its commands, except for the user's own.
     pub fn lines(&self) -> impl Iterator<Item = &CommandLine> {
-        self.0.iter().flat_map(|part| match part {
-            Part::Line(line) => vec![line],
-            Part::LastResort(advice) => advice.lines().collect(),
-            _ => Vec::new(),
-        })
-    }
-}
-
-/// Length of the command at the start of a text. It ends at punctuation outside of quotes.
-fn command_length(text: &str) -> usize {
-    let mut is_quoted = false;
-    for (position, sign) in text.char_indices() {
-        is_quoted ^= sign == '\'' && !text[..position].ends_with('\\');
-        if !is_quoted && ["`", "\n", ";", ", "].iter().any(|end| text[position..].starts_with(end)) {
-            return position;
+        fn lines_in(parts: &[Part]) -> impl Iterator<Item = &CommandLine> {
+            parts.iter().flat_map(|part| match part {
+                Part::Line(line) => vec![line],
+                Part::Marked(_, parts) => lines_in(parts).collect(),
+                _ => Vec::new(),
+            })
         }
+        lines_in(&self.0)
     }
-    text.len()
 }
 
 /// The text of the advice, whose commands name no cluster.
@@ -285,10 +271,10 @@ impl Wording {
         self.with_mentions(advice).0
     }
 
-    /// The text of an advice, and those of its commands that are values.
+    /// The text of an advice, and its commands.
     pub fn with_mentions(&self, advice: impl Into<Advice>) -> (String, Vec<Mention>) {
         let (mut text, mut mentions) = (String::new(), Vec::new());
-        self.write(&advice.into(), false, &mut text, &mut mentions);
+        self.write(&advice.into().0, &[], &mut text, &mut mentions);
         (text, mentions)
     }
 
@@ -296,21 +282,27 @@ impl Wording {
     pub fn complete(&self, advice: Advice) -> Advice {
         let part = |part: Part| match part {
             Part::Line(line) => Part::Written(self.of(line)),
-            Part::LastResort(advice) => Part::LastResort(self.complete(advice)),
+            Part::Marked(mark, parts) => Part::Marked(mark, self.complete(Advice(parts)).0),
             other => other,
         };
         Advice(advice.0.into_iter().map(part).collect())
     }
 
-    fn write(&self, advice: &Advice, is_last_resort: bool, text: &mut String, mentions: &mut Vec<Mention>) {
-        for part in &advice.0 {
+    fn write(&self, parts: &[Part], marks: &[Mark], text: &mut String, mentions: &mut Vec<Mention>) {
+        for part in parts {
+            let mut is_same = matches!(part, Part::Same(_) | Part::Implied(_));
             let line = match part {
                 Part::Text(words) => {
                     text.push_str(words);
                     continue;
                 }
-                Part::LastResort(advice) => {
-                    self.write(advice, true, text, mentions);
+                Part::Marked(Mark::Shell, parts) => {
+                    let (line, within) = self.with_mentions(Advice(parts.clone()));
+                    is_same = within.iter().any(|mention| mention.is_same);
+                    line
+                }
+                Part::Marked(mark, parts) => {
+                    self.write(parts, &[marks, &[*mark]].concat(), text, mentions);
                     continue;
                 }
                 Part::Written(line) => line.clone(),
@@ -319,18 +311,13 @@ impl Wording {
                     self.same.as_ref().map_or_else(|| same.to_string(), |write| write(same))
                 }
             };
-            let start = text.len();
             if !matches!(part, Part::Implied(_)) {
                 text.push_str(&line);
             }
-            let is_same = matches!(part, Part::Same(_) | Part::Implied(_));
-            mentions.push(Mention { range: start..text.len(), line, is_same, is_last_resort });
+            let [is_last_resort, is_elsewhere] = [Mark::LastResort, Mark::Elsewhere].map(|mark| marks.contains(&mark));
+            let is_implied = matches!(part, Part::Implied(_));
+            mentions.push(Mention { line, is_implied, is_same, is_last_resort, is_elsewhere });
         }
-    }
-
-    /// A text with this one command written in this way. `Advice::of_node` finds all commands.
-    pub fn of_text(&self, text: &str, command: CommandLine) -> String {
-        text.replace(&format!("`{command} "), &format!("`{} ", self.of(command)))
     }
 }
 
@@ -349,6 +336,12 @@ impl From<&str> for Advice {
 impl From<String> for Advice {
     fn from(text: String) -> Advice {
         Advice(vec![Part::Text(text)])
+    }
+}
+
+impl From<&Advice> for Advice {
+    fn from(advice: &Advice) -> Advice {
+        advice.clone()
     }
 }
 
@@ -406,14 +399,5 @@ mod tests {
         assert_eq!(advice.to_string(), "start them: raftctl cluster start n1 n2; then raftctl status shows them");
         let wording = Wording::new(|line| format!("<{}|{}>", line.command, line.arguments));
         assert_eq!(wording.of(advice), "start them: <cluster start|n1 n2>; then <status|> shows them");
-    }
-
-    #[test]
-    fn each_command_in_the_advice_of_a_node_is_found() {
-        let text = "`raftctl config set 'witness=/a; b'` helps; or raftctl member remove n2, then raftctl status";
-        assert_eq!(Advice::of_node(text).to_string(), text);
-        let wording = Wording::new(|line| format!("<{}|{}>", line.command, line.arguments));
-        let marked = "`<config set|'witness=/a; b'>` helps; or <member remove|n2>, then <status|>";
-        assert_eq!(wording.of(Advice::of_node(text)), marked);
     }
 }

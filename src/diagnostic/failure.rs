@@ -29,8 +29,10 @@ pub enum Circumstance {
     NodesMissing,
     /// A host has refused the session, which shows that it is up.
     HostIsUp,
-    /// A node has written the cause, which may name commands. The printer completes them.
-    CauseFromNode,
+    /// A node's state has failed its check while it was written for a backup.
+    StateDamaged,
+    /// The cluster file does not declare the client, or no longer does.
+    ClientUndeclared,
 }
 
 impl Failure {
@@ -84,12 +86,6 @@ impl Failure {
             Some(first) => self.fix((first, "\n", more)),
             None => self.fix(more),
         }
-    }
-
-    /// Sets the cause to a node's own words.
-    #[must_use]
-    pub fn because_node_says(self, error: &(dyn Error + 'static)) -> Failure {
-        Failure { circumstance: Some(Circumstance::CauseFromNode), ..self.because(error) }
     }
 
     /// What to try, with commands that do not name the cluster; empty if there is nothing.

@@ -16,10 +16,11 @@ use raftctl_etcd_protocol::messages::{
     MemberListResponse, PutRequest, PutResponse, RangeRequest, RangeResponse, ResponseHeader, ServingStatus,
     StatusResponse, TxnRequest, TxnResponse,
 };
-use raftctl_etcd_protocol::txn;
+use raftctl_etcd_protocol::rpc::{Cluster, Election, Health, Kv, Lease, Lock, Maintenance, Watch};
 use raftctl_etcd_protocol::{
     ANSWER_BYTES_MAX, AnswerSize, Failure, RangeQuery, TxnQuery, missing, needed_user, signed,
 };
+use raftctl_etcd_protocol::{Rpc, txn};
 use raftctl_kv::api::{Consistency, NodeStatus, Right};
 use raftctl_kv::codec::client::policy::Scope;
 use raftctl_kv::codec::entry::{append_user, encode_store_request, refused_user, unpack_response_as_of};
@@ -242,61 +243,69 @@ impl Service {
     /// # Errors
     /// The error that the client gets.
     pub async fn call(self: &Arc<Self>, call: Call<'_>, request: Bytes) -> Result<Answer, Failure> {
-        let answer = match call.path {
+        let method = raftctl_etcd_protocol::method(call.path)?;
+        let answer = match method.rpc {
             // `put` respects the deadline itself.
-            "etcdserverpb.KV/Put" => Ok(answered(self.put(call, decode(request)).await).map(Answer::of_write)),
-            "etcdserverpb.KV/Range" => timeout_at(call.deadline, pin!(self.range(call, decode(request)))).await,
+            Rpc::Kv(Kv::Put) => Ok(answered(self.put(call, decode(request)).await).map(Answer::of_write)),
+            Rpc::Kv(Kv::Range) => timeout_at(call.deadline, pin!(self.range(call, decode(request)))).await,
             // Boxed, because these futures are larger, and each call would take their size.
-            "etcdserverpb.KV/Txn" => timeout_at(call.deadline, Box::pin(self.txn(call, decode(request)))).await,
-            DELETE_RANGE => timeout_at(call.deadline, Box::pin(self.delete_range(call, request))).await,
-            RANGE_STREAM => timeout_at(call.deadline, Box::pin(self.range_stream(call, decode(request)))).await,
-            path => {
-                let is_of_write = raftctl_etcd_protocol::method(path)?.right >= Right::Write;
-                let answer = timeout_at(call.deadline, Box::pin(self.call_other(call, request))).await;
+            Rpc::Kv(Kv::Txn) => timeout_at(call.deadline, Box::pin(self.txn(call, decode(request)))).await,
+            Rpc::Kv(Kv::DeleteRange) => timeout_at(call.deadline, Box::pin(self.delete_range(call, request))).await,
+            Rpc::Kv(Kv::RangeStream) => {
+                timeout_at(call.deadline, Box::pin(self.range_stream(call, decode(request)))).await
+            }
+            rpc => {
+                let is_of_write = method.right >= Right::Write;
+                let answer = timeout_at(call.deadline, Box::pin(self.call_other(call, rpc, request))).await;
                 answer.map(|answer| answer.map(|message| Answer::Whole { message, is_of_write }))
             }
         };
         if let Ok(Ok(Answer::Whole { message, .. })) = &answer
-            && call.path.starts_with("etcdserverpb.KV/")
+            && matches!(method.rpc, Rpc::Kv(_))
         {
             call.login.meter(|load| load.count_sent(message.len()));
         }
         answer.unwrap_or(Err(Failure::TIMED_OUT))
     }
 
-    async fn call_other(self: &Arc<Self>, call: Call<'_>, request: Bytes) -> Result<Bytes, Failure> {
-        if let Some(method) = call.path.strip_prefix("etcdserverpb.Auth/") {
-            return self.call_auth(call, method, request).await;
-        }
-        if call.path.starts_with("etcdserverpb.Maintenance/") || call.path.starts_with("grpc.health.") {
+    async fn call_other(self: &Arc<Self>, call: Call<'_>, rpc: Rpc, request: Bytes) -> Result<Bytes, Failure> {
+        if matches!(rpc, Rpc::Maintenance(_) | Rpc::Health(_)) {
             // These concern this very node.
             call.keep();
         }
         if let Some(needed) = needed_user(call.path) {
             self.check_user(needed, call.login).await?;
         }
-        match call.path {
-            "etcdserverpb.KV/Compact" => answered(self.compact(call, decode(request)).await),
-            "etcdserverpb.Lease/LeaseGrant" => answered(self.grant_lease(call, decode(request)).await),
-            "etcdserverpb.Lease/LeaseRevoke" => answered(self.revoke_lease(call, decode(request)).await),
-            "etcdserverpb.Lease/LeaseTimeToLive" => answered(self.time_to_live(call, decode(request)).await),
-            "etcdserverpb.Lease/LeaseLeases" => answered(self.leases(call).await),
-            "etcdserverpb.Cluster/MemberList" => answered(self.member_list(decode(request)).await),
-            "etcdserverpb.Maintenance/Status" => answered(self.status().await),
-            "etcdserverpb.Maintenance/Alarm" => answered(self.alarm(call, decode(request)).await),
-            "etcdserverpb.Maintenance/Hash" => answered(self.hash(call).await),
-            "etcdserverpb.Maintenance/HashKV" => answered(self.hash_kv(call, decode(request)).await),
-            "etcdserverpb.Maintenance/MoveLeader" => answered(self.move_leader(call, decode(request)).await),
-            "v3lockpb.Lock/Lock" => answered(self.lock(call, decode(request)).await),
-            "v3lockpb.Lock/Unlock" => answered(self.unlock(call, decode(request)).await),
-            "v3electionpb.Election/Campaign" => answered(self.campaign(call, decode(request)).await),
-            "v3electionpb.Election/Proclaim" => answered(self.proclaim(call, decode(request)).await),
-            "v3electionpb.Election/Leader" => answered(self.leader(call, decode(request)).await),
-            "v3electionpb.Election/Resign" => answered(self.resign(call, decode(request)).await),
-            "grpc.health.v1.Health/Check" => answered(Ok(self.check_health().await)),
+        match rpc {
+            Rpc::Auth(method) => self.call_auth(call, method, request).await,
+            Rpc::Kv(Kv::Compact) => answered(self.compact(call, decode(request)).await),
+            Rpc::Lease(Lease::LeaseGrant) => answered(self.grant_lease(call, decode(request)).await),
+            Rpc::Lease(Lease::LeaseRevoke) => answered(self.revoke_lease(call, decode(request)).await),
+            Rpc::Lease(Lease::LeaseTimeToLive) => answered(self.time_to_live(call, decode(request)).await),
+            Rpc::Lease(Lease::LeaseLeases) => answered(self.leases(call).await),
+            Rpc::Cluster(Cluster::MemberList) => answered(self.member_list(decode(request)).await),
+            Rpc::Maintenance(Maintenance::Status) => answered(self.status().await),
+            Rpc::Maintenance(Maintenance::Alarm) => answered(self.alarm(call, decode(request)).await),
+            Rpc::Maintenance(Maintenance::Hash) => answered(self.hash(call).await),
+            Rpc::Maintenance(Maintenance::HashKV) => answered(self.hash_kv(call, decode(request)).await),
+            Rpc::Maintenance(Maintenance::MoveLeader) => answered(self.move_leader(call, decode(request)).await),
+            Rpc::Lock(Lock::Lock) => answered(self.lock(call, decode(request)).await),
+            Rpc::Lock(Lock::Unlock) => answered(self.unlock(call, decode(request)).await),
+            Rpc::Election(Election::Campaign) => answered(self.campaign(call, decode(request)).await),
+            Rpc::Election(Election::Proclaim) => answered(self.proclaim(call, decode(request)).await),
+            Rpc::Election(Election::Leader) => answered(self.leader(call, decode(request)).await),
+            Rpc::Election(Election::Resign) => answered(self.resign(call, decode(request)).await),
+            Rpc::Health(Health::Check) => answered(Ok(self.check_health().await)),
             // There is nothing to defragment.
-            "etcdserverpb.Maintenance/Defragment" => answered(decode::<Empty>(request).and(self.header_only().await)),
-            path => Err(missing(path)),
+            Rpc::Maintenance(Maintenance::Defragment) => answered(decode::<Empty>(request).and(self.header_only().await)),
+            // `call` answers these itself.
+            Rpc::Kv(Kv::Put | Kv::Range | Kv::Txn | Kv::DeleteRange | Kv::RangeStream)
+            // These are a `Stream`.
+            | Rpc::Watch(Watch::Watch)
+            | Rpc::Lease(Lease::LeaseKeepAlive)
+            | Rpc::Maintenance(Maintenance::Snapshot)
+            | Rpc::Election(Election::Observe)
+            | Rpc::Health(Health::Watch) => Err(missing(call.path)),
         }
     }
 

@@ -8,7 +8,8 @@ use raftctl_etcd_protocol::messages::{
     HeaderOnly, NameRequest, PasswordRequest, ResponseHeader, RevokePermissionRequest, RevokeRoleRequest,
     RoleGetResponse, RoleRequest, RolesResponse, UserAddRequest, UsersResponse,
 };
-use raftctl_etcd_protocol::{Failure, NeededUser, missing, users};
+use raftctl_etcd_protocol::rpc::Auth;
+use raftctl_etcd_protocol::{Failure, NeededUser, users};
 use raftctl_kv::api::Right;
 use raftctl_kv::state_machine::{ENTRY_VERSION_OF_USERS, KeyRange, StoreRequest, UserChange, Users, UsersError};
 use raftctl_transport::identity::{ClientRole, Rights};
@@ -23,27 +24,27 @@ impl Service {
     ///
     /// # Errors
     /// As in etcd.
-    pub async fn call_auth(&self, call: Call<'_>, method: &str, request: Bytes) -> Result<Bytes, Failure> {
+    pub async fn call_auth(&self, call: Call<'_>, method: Auth, request: Bytes) -> Result<Bytes, Failure> {
         if raftctl_etcd_protocol::method(call.path)?.right >= Right::Write {
             self.check_manager(call.login).await?;
         }
         let change = match method {
-            "Authenticate" => {
+            Auth::Authenticate => {
                 return self.authenticate(call.login, decode(request)?).await.map(|answer| encode(&answer));
             }
-            "AuthStatus" | "UserGet" | "UserList" | "RoleGet" | "RoleList" => {
+            Auth::AuthStatus | Auth::UserGet | Auth::UserList | Auth::RoleGet | Auth::RoleList => {
                 return self.show_users(call, method, request).await;
             }
-            "AuthEnable" => UserChange::TurnOn,
-            "AuthDisable" => UserChange::TurnOff,
-            "UserAdd" => {
+            Auth::AuthEnable => UserChange::TurnOn,
+            Auth::AuthDisable => UserChange::TurnOff,
+            Auth::UserAdd => {
                 let UserAddRequest { name, password, options } = decode(request)?;
                 let has_password = options.is_none_or(|options| !options.no_password);
                 let hash = if has_password { Some(self.passwords.hash(password).await?) } else { None };
                 UserChange::AddUser { name, hash }
             }
-            "UserDelete" => UserChange::DeleteUser { name: decode::<NameRequest>(request)?.name },
-            "UserChangePassword" => {
+            Auth::UserDelete => UserChange::DeleteUser { name: decode::<NameRequest>(request)?.name },
+            Auth::UserChangePassword => {
                 let ChangePasswordRequest { name, password, hashed_password } = decode(request)?;
                 let hash = match password.is_empty() {
                     true => passwords::given_hash(&hashed_password)?,
@@ -51,25 +52,24 @@ impl Service {
                 };
                 UserChange::ChangePassword { name, hash }
             }
-            "UserGrantRole" => {
+            Auth::UserGrantRole => {
                 let GrantRoleRequest { user, role } = decode(request)?;
                 UserChange::GrantRole { user, role }
             }
-            "UserRevokeRole" => {
+            Auth::UserRevokeRole => {
                 let RevokeRoleRequest { name, role } = decode(request)?;
                 UserChange::RevokeRole { user: name, role }
             }
-            "RoleAdd" => UserChange::AddRole { name: decode::<NameRequest>(request)?.name },
-            "RoleDelete" => UserChange::DeleteRole { name: decode::<RoleRequest>(request)?.role },
-            "RoleGrantPermission" => {
+            Auth::RoleAdd => UserChange::AddRole { name: decode::<NameRequest>(request)?.name },
+            Auth::RoleDelete => UserChange::DeleteRole { name: decode::<RoleRequest>(request)?.role },
+            Auth::RoleGrantPermission => {
                 let GrantPermissionRequest { role, permission } = decode(request)?;
                 UserChange::GrantPermission { role, permission: users::permission(permission)? }
             }
-            "RoleRevokePermission" => {
+            Auth::RoleRevokePermission => {
                 let RevokePermissionRequest { role, key, range_end } = decode(request)?;
                 UserChange::RevokePermission { role, keys: KeyRange::new(key, range_end) }
             }
-            _ => return Err(missing(call.path)),
         };
         self.change_users(call, change).await.map(|header| encode(&HeaderOnly { header: Some(header) }))
     }
@@ -125,11 +125,11 @@ impl Service {
         Ok(AuthenticateResponse { header, token: self.give_token(&name, view.at)? })
     }
 
-    async fn show_users(&self, call: Call<'_>, method: &str, request: Bytes) -> Result<Bytes, Failure> {
+    async fn show_users(&self, call: Call<'_>, method: Auth, request: Bytes) -> Result<Bytes, Failure> {
         let view = self.state(false).await?.only_users();
         let header = Some(self.header(view.etcd_revision, view.term));
         let auth = &view.content;
-        if method == "AuthStatus" {
+        if method == Auth::AuthStatus {
             return Ok(encode(&AuthStatusResponse { header, enabled: auth.is_on(), revision: auth.revision() }));
         }
         if !auth.is_on() {
@@ -138,22 +138,22 @@ impl Service {
         let NameRequest { name } = decode(request)?;
         call.login.permit_user(auth.is_on().then_some(auth), |auth, own| {
             let is_own = match method {
-                "UserGet" => name == own,
-                "RoleGet" => auth.users().get(own).is_some_and(|user| user.roles.contains(&name)),
+                Auth::UserGet => name == own,
+                Auth::RoleGet => auth.users().get(own).is_some_and(|user| user.roles.contains(&name)),
                 _ => false,
             };
             if is_own { Ok(()) } else { auth.permit_all(own) }
         })?;
         Ok(match method {
-            "UserGet" => {
+            Auth::UserGet => {
                 let user = auth.users().get(&name).ok_or(Failure::of_users(UsersError::UserNotFound))?;
                 encode(&RolesResponse { header, roles: user.roles.iter().cloned().collect() })
             }
-            "RoleGet" => {
+            Auth::RoleGet => {
                 let role = auth.roles().get(&name).ok_or(Failure::of_users(UsersError::RoleNotFound))?;
                 encode(&RoleGetResponse { header, permissions: users::permissions(&name, role) })
             }
-            "UserList" => encode(&UsersResponse { header, users: auth.users().keys().cloned().collect() }),
+            Auth::UserList => encode(&UsersResponse { header, users: auth.users().keys().cloned().collect() }),
             _ => encode(&RolesResponse { header, roles: auth.roles().keys().cloned().collect() }),
         })
     }

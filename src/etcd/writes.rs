@@ -136,7 +136,7 @@ impl Writes {
                 failed.0.take();
                 Ok(Written { revision, term, outcome })
             }
-            Ok(Err(ClientError::Forbidden { because })) if Reason::Quota.is_in(&because) => {
+            Ok(Err(ClientError::Forbidden { because })) if because.is(Reason::Quota) => {
                 // The cluster is healthy, so etcd's alert about failed proposals must not fire.
                 failed.0.take();
                 Err(login.refuse(Failure::QUOTA_EXCEEDED, because))
@@ -265,7 +265,7 @@ fn failure(error: &ClientError) -> Failure {
         ClientError::KeyTooLarge { .. } | ClientError::ValueTooLarge { .. } => Failure::TOO_LARGE,
         // The leader runs an older version, in which nodes may not write.
         ClientError::Forbidden { .. } => Failure::NOT_CAPABLE,
-        ClientError::Invalid { because } => Failure::garbled(because),
+        ClientError::Invalid { because } => Failure::garbled(because.text.as_str()),
         _ => Failure::TIMED_OUT,
     }
 }

@@ -25,7 +25,7 @@ pub use cluster::{CLUSTER_VERSION, VERSION, members, status};
 pub use failure::{Code, Failure};
 pub use json::{Shape, to_json, to_message};
 pub use maintenance::{alarms, hash};
-pub use methods::{Concerns, METHODS, MISSING, NeededUser, method, missing, needed_user};
+pub use methods::{Concerns, METHODS, MISSING, NeededUser, Rpc, method, missing, needed_user, rpc};
 pub use range::{ANSWER_BYTES_MAX, AnswerSize, RangeQuery, key_value};
 pub use txn::TxnQuery;
 

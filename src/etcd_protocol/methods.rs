@@ -6,6 +6,7 @@ use crate::json::{Described, Shape};
 use crate::{Failure, messages};
 
 pub struct Method {
+    pub rpc: Rpc,
     /// `PACKAGE.SERVICE/METHOD`.
     pub path: &'static str,
     /// Its paths for programs that post JSON, without the version at their beginning.
@@ -28,9 +29,24 @@ pub enum Concerns {
 }
 
 macro_rules! methods {
-    ($($service:literal { $($method:ident $($json_path:literal)*: $right:ident $concerns:ident $request:ident -> $answer:ident,)+ })+) => {
+    ($($name:ident $service:literal { $($method:ident $($json_path:literal)*: $right:ident $concerns:ident $request:ident -> $answer:ident,)+ })+) => {
+        /// A supported method as a value. Matches on it have no wildcard, so a new row does not compile without its handler.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Rpc {
+            $($name(rpc::$name),)+
+        }
+
+        /// The methods of each service.
+        pub mod rpc {
+            $(#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+            pub enum $name {
+                $($method,)+
+            })+
+        }
+
         /// The supported methods.
         pub const METHODS: &[Method] = &[$($(Method {
+            rpc: Rpc::$name(rpc::$name::$method),
             path: concat!($service, "/", stringify!($method)),
             json_paths: &[$($json_path),*],
             right: Right::$right,
@@ -42,7 +58,7 @@ macro_rules! methods {
 }
 
 methods! {
-    "etcdserverpb.KV" {
+    Kv "etcdserverpb.KV" {
         Range "kv/range": Read Keys RangeRequest -> RangeResponse,
         RangeStream: Read Keys RangeRequest -> RangeStreamResponse,
         Put "kv/put": Write Keys PutRequest -> PutResponse,
@@ -50,20 +66,20 @@ methods! {
         Txn "kv/txn": Read Keys TxnRequest -> TxnResponse,
         Compact "kv/compaction": Write Cluster CompactionRequest -> HeaderOnly,
     }
-    "etcdserverpb.Watch" {
+    Watch "etcdserverpb.Watch" {
         Watch "watch": Read Keys WatchRequest -> WatchResponse,
     }
-    "etcdserverpb.Lease" {
+    Lease "etcdserverpb.Lease" {
         LeaseGrant "lease/grant": Write Keys LeaseGrantRequest -> LeaseGrantResponse,
         LeaseRevoke "lease/revoke" "kv/lease/revoke": Write Keys LeaseRevokeRequest -> HeaderOnly,
         LeaseKeepAlive "lease/keepalive": Write Keys LeaseKeepAliveRequest -> LeaseKeepAliveResponse,
         LeaseTimeToLive "lease/timetolive" "kv/lease/timetolive": Read Keys LeaseTimeToLiveRequest -> LeaseTimeToLiveResponse,
         LeaseLeases "lease/leases" "kv/lease/leases": Read Cluster Empty -> LeaseLeasesResponse,
     }
-    "etcdserverpb.Cluster" {
+    Cluster "etcdserverpb.Cluster" {
         MemberList "cluster/member/list": Read Nothing MemberListRequest -> MemberListResponse,
     }
-    "etcdserverpb.Maintenance" {
+    Maintenance "etcdserverpb.Maintenance" {
         Status "maintenance/status": Read Nothing Empty -> StatusResponse,
         Alarm "maintenance/alarm": Read Nothing AlarmRequest -> AlarmResponse,
         Defragment "maintenance/defragment": Read Cluster Empty -> HeaderOnly,
@@ -72,7 +88,7 @@ methods! {
         Snapshot "maintenance/snapshot": Read Cluster Empty -> SnapshotResponse,
         MoveLeader "maintenance/transfer-leadership": Administer Cluster MoveLeaderRequest -> HeaderOnly,
     }
-    "etcdserverpb.Auth" {
+    Auth "etcdserverpb.Auth" {
         Authenticate "auth/authenticate": Read Nothing PasswordRequest -> AuthenticateResponse,
         AuthStatus "auth/status": Read Nothing Empty -> AuthStatusResponse,
         AuthEnable "auth/enable": Write Cluster Empty -> HeaderOnly,
@@ -91,18 +107,18 @@ methods! {
         RoleGrantPermission "auth/role/grant": Write Cluster GrantPermissionRequest -> HeaderOnly,
         RoleRevokePermission "auth/role/revoke": Write Cluster RevokePermissionRequest -> HeaderOnly,
     }
-    "v3lockpb.Lock" {
+    Lock "v3lockpb.Lock" {
         Lock "lock/lock": Write Keys LockRequest -> LockResponse,
         Unlock "lock/unlock": Write Keys UnlockRequest -> HeaderOnly,
     }
-    "v3electionpb.Election" {
+    Election "v3electionpb.Election" {
         Campaign "election/campaign": Write Keys CampaignRequest -> CampaignResponse,
         Proclaim "election/proclaim": Write Keys ProclaimRequest -> HeaderOnly,
         Leader "election/leader": Read Keys LeaderRequest -> LeaderResponse,
         Observe "election/observe": Read Keys LeaderRequest -> LeaderResponse,
         Resign "election/resign": Write Keys ResignRequest -> HeaderOnly,
     }
-    "grpc.health.v1.Health" {
+    Health "grpc.health.v1.Health" {
         Check: Read Nothing Empty -> HealthCheckResponse,
         Watch: Read Nothing Empty -> HealthCheckResponse,
     }

@@ -18,7 +18,7 @@ use crate::protocol::{Request, StoreTrial};
 use crate::site::no_node;
 
 pub(crate) fn archive_failure(error: ArchiveError) -> Failure {
-    Failure::new(Code::HostUnsuitable, "cannot use the archive").because(&error).fix(error.fix().to_owned())
+    Failure::new(Code::HostUnsuitable, "cannot use the archive").because(&error).fix(error.fix())
 }
 
 /// The first host leaves an object, which the others must find. A directory may be another one on each host.

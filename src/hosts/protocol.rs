@@ -19,8 +19,10 @@ use raftctl_cluster::plan::site::Route;
 use raftctl_cluster::plan::witness::NamedWitness;
 use raftctl_cluster::spec::NodeConfig;
 use raftctl_cluster::takeover::Takeover;
+use raftctl_diagnostic::advice::Wording;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::outline::Outline;
+use raftctl_kv::codec::previous_release::SentAdvice;
 use raftctl_raft::{ClusterId, LogId, NodeId};
 use raftctl_storage::layout::{BackupConfig, NodeFile, OldNode, ProgramCommand};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -161,12 +163,13 @@ pub struct Refusal {
     pub code: String,
     pub what: String,
     pub cause: Option<String>,
-    pub fix: Option<String>,
+    #[serde(flatten)]
+    pub fix: SentAdvice,
 }
 
 impl From<Failure> for Refusal {
     fn from(Failure { code, what, cause, fix, .. }: Failure) -> Refusal {
-        Refusal { code: code.to_string(), what, cause, fix: fix.map(|fix| fix.to_string()) }
+        Refusal { code: code.to_string(), what, cause, fix: SentAdvice::new(fix) }
     }
 }
 
@@ -175,7 +178,8 @@ impl From<Refusal> for Failure {
         // An agent of another version may know other codes.
         let mut failure = Failure::new(Code::parse(&refusal.code).unwrap_or(Code::HostUnsuitable), refusal.what);
         failure.cause = refusal.cause;
-        failure.fix = refusal.fix.map(Into::into);
+        // Its commands are meant for the host, so they get no options of the user.
+        failure.fix = refusal.fix.into_advice().map(|fix| Wording::default().complete(fix));
         failure
     }
 }

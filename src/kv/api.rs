@@ -29,13 +29,12 @@ pub use administration::{
     Administration, AdministrationAnswer, Certified, CertifyRequest, ChangeProblem, HEARD_TIMEOUTS, MemberChange,
     Right, SettingsChange,
 };
-pub use codes::{DAMAGE_REASON, MEMORY_REASON, NO_PROGRAM, Unavailability, is_about_memory};
-pub use connections::{CertificateProblem, ConnectionLost, DialError};
+pub use connections::{ConnectionLost, DialError};
 pub use facts::{ArchiveFacts, CheckFacts, OldestState, ProgramFacts, WitnessFacts};
 pub use faults::{ClientNames, FAULT_DELAY_MAX, FAULT_TIME_MAX, FaultRequest, InjectedFaults};
 pub use files::FilePart;
 pub use judgement::{Judgement, MemberHealth};
-pub use reasons::Reason;
+pub use reasons::{Explanation, Reason};
 pub use states::{MemberFault, MemberKind, NodeState};
 pub use status::{MemberStatus, NodeStatus};
 pub use story::{StoryPlace, StoryRequest};
@@ -363,7 +362,7 @@ pub enum Refused {
     Busy,
     /// The node cannot do this now. `because` says why: for example, it is stopping, or has too little memory.
     Unavailable {
-        because: String,
+        because: Explanation,
     },
     /// The leader's disk is nearly full: until there is room, the leader takes at most short deletions.
     DiskFull,
@@ -390,16 +389,16 @@ pub enum Refused {
         limit_bytes: u64,
     },
     Invalid {
-        because: String,
+        because: Explanation,
     },
     /// The certificate of the client does not allow this request.
     Denied {
-        because: String,
+        because: Explanation,
     },
     /// The change of members or settings was not made.
     Unchanged {
         problem: ChangeProblem,
-        because: String,
+        because: Explanation,
     },
 }
 

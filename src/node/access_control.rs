@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use raftctl_kv::api::{
-    Administration, AdministrationAnswer, Answer, Certified, CertifyRequest, ClientId, NodeStatus, Refused, RequestBody,
+    Administration, AdministrationAnswer, Answer, Certified, CertifyRequest, ClientId, NodeStatus, Reason, Refused,
+    RequestBody,
 };
 use raftctl_kv::codec::client::policy::Policy;
 use raftctl_kv::codec::join::{Admitted, JoinAnswer, JoinRequest};
@@ -50,7 +51,7 @@ const ADMIN_SIGNS: &str = "the admin keeps the CA key and must sign: raftctl cer
 const ADMIN_KEEPS_KEY: &str = "the nodes do not have the CA key";
 
 /// Answer to an admin who replaces the authority before the last replacement has ended.
-const REPLACING: &str = "a CA rotation is already in progress: finish it with raftctl cert rotate --ca --finish";
+const REPLACING: &str = "a CA rotation is already in progress";
 
 /// State of access control; see the top of this file.
 pub struct AccessControl {
@@ -202,20 +203,20 @@ impl AccessControl {
         (config, is_committed): (&Config, bool),
     ) -> Result<(ChangeTicket, Change), Refused> {
         if self.is_key_external {
-            return Err(Refused::Invalid { because: format!("{ADMIN_KEEPS_KEY}: use --ca=DIR") });
+            return Err(Refused::Invalid { because: format!("{ADMIN_KEEPS_KEY}: use --ca=DIR").into() });
         }
         // The successor's directory may hold the only key of an authority in this configuration.
         if !is_committed {
-            return Err(Refused::Unavailable { because: "the last membership change is not committed yet".to_owned() });
+            return Err(Refused::Unavailable { because: "the last membership change is not committed yet".into() });
         }
         // The list has room for two authorities. With a third one, certificates of the first would be refused.
         if config.trust.authorities.len() > 1 {
-            return Err(Refused::Invalid { because: REPLACING.to_owned() });
+            return Err(Refused::Invalid { because: Reason::RotationOpen.because(REPLACING) });
         }
         if self.replacement.is_some() {
             return Err(Refused::Busy);
         }
-        let unavailable = |error: IdentityError| Refused::Unavailable { because: error.to_string() };
+        let unavailable = |error: IdentityError| Refused::Unavailable { because: error.to_string().into() };
         // An older voter cannot read a key that comes with a spare CA.
         let succeed = if config.entry_version >= ENTRY_VERSION_OF_DECLARATIONS {
             Authority::succeed_with_spare
@@ -330,14 +331,14 @@ impl AccessControl {
             }
         };
         let admitted = admit(policy, sender, is_renewal, core.config(), core.leader());
-        let denied = |because: &str| Refused::Denied { because: because.to_owned() };
+        let denied = |because: &str| Refused::Denied { because: because.to_owned().into() };
         admitted.map_err(|denial| match denial {
             Denial::Outside(prefixes) => principal.outside_prefixes(prefixes, &policy.scope.needs(), None),
             Denial::Lacks(right) => denied(&format!("{subject} is not allowed to {right}")),
             Denial::NoMember => denied("only members share their lists of clients"),
             Denial::NotFromLeader => denied("only its leader may send this request to a node"),
             Denial::PromotionPending => {
-                Refused::Unavailable { because: "only voters get the CA key, and the promotion is pending".to_owned() }
+                Refused::Unavailable { because: "only voters get the CA key, and the promotion is pending".into() }
             }
         })
     }
@@ -365,7 +366,7 @@ impl AccessControl {
                     || signing.is_some_and(|authority| self.pending_signatures.sign(chain, &authority))
                 {
                     true => Ok(AdministrationAnswer::Unsigned(self.pending_signatures.requests())),
-                    false => Err(Refused::Invalid { because: "no node is waiting for this certificate".to_owned() }),
+                    false => Err(Refused::Invalid { because: "no node is waiting for this certificate".into() }),
                 }
             }
             RequestBody::Administer(Administration::Certify(request)) => {
@@ -381,21 +382,24 @@ impl AccessControl {
 
     fn signing(&self) -> Result<&Authority, Refused> {
         let because = || "this node does not have the cluster's CA key".to_owned();
-        self.authority.as_ref().filter(|_| self.can_sign()).ok_or_else(|| Refused::Unavailable { because: because() })
+        self.authority
+            .as_ref()
+            .filter(|_| self.can_sign())
+            .ok_or_else(|| Refused::Unavailable { because: because().into() })
     }
 
     fn certify(&mut self, request: &CertifyRequest) -> Result<Certified, Refused> {
-        let invalid = |because: String| Refused::Invalid { because };
+        let invalid = |because: String| Refused::Invalid { because: because.into() };
         let (subject, prefixes) = Subject::parse_limited(&request.subject)
             .filter(|(subject, _)| *subject != Subject::Authority)
             .ok_or_else(|| invalid(format!("`{}` cannot be the holder of a certificate", request.subject)))?;
         let chain = match subject {
             Subject::Node(id) if self.is_key_external => {
                 let signed = self.pending_signatures.ask(id, request).map_err(|error| invalid(error.to_string()))?;
-                signed.ok_or_else(|| Refused::Unavailable { because: ADMIN_SIGNS.to_owned() })?
+                signed.ok_or_else(|| Refused::Unavailable { because: Reason::AwaitsSignature.because(ADMIN_SIGNS) })?
             }
             _ if self.is_key_external => {
-                return Err(invalid(format!("{ADMIN_KEEPS_KEY}: raftctl cert issue --ca DIR")));
+                return Err(Refused::Invalid { because: Reason::NoCaKey.because(ADMIN_KEEPS_KEY) });
             }
             _ => {
                 let days = valid_days(&subject, request.days);
@@ -426,32 +430,34 @@ impl AccessControl {
         replica: &Replica,
     ) -> Result<(JoinRequest, Change, NodeId), JoinAnswer> {
         let request = JoinRequest::decode(request)
-            .map_err(|error| JoinAnswer::Refused { because: format!("cannot read the request: {error}") })?;
+            .map_err(|error| JoinAnswer::Refused { because: format!("cannot read the request: {error}").into() })?;
         let config = replica.core().config();
         if !replica.is_leader() {
             let leader = replica.core().leader().and_then(|id| config.member(id));
-            let later = || JoinAnswer::Later { because: "the cluster has no leader now".to_owned() };
+            let later = || JoinAnswer::Later { because: "the cluster has no leader now".into() };
             return Err(leader.map_or_else(later, |leader| JoinAnswer::Elsewhere { address: leader.address.clone() }));
         }
         let key_hash = public_key_hash(&request.signing_request)
-            .map_err(|error| JoinAnswer::Refused { because: format!("invalid signing request: {error}") })?;
+            .map_err(|error| JoinAnswer::Refused { because: format!("invalid signing request: {error}").into() })?;
         let invitation = find_invitation(config, &request, &key_hash, replica.machine().log_time_ms())
-            .ok_or_else(|| JoinAnswer::Refused { because: NOT_INVITED.to_owned() })?;
+            .ok_or_else(|| JoinAnswer::Refused { because: NOT_INVITED.to_owned().into() })?;
         let is_another = |name: &&String| !request.name.is_empty() && **name != request.name;
         if let Some(name) = invitation.name.as_ref().filter(is_another) {
-            return Err(JoinAnswer::Refused { because: format!("this token is only valid for a node called {name}") });
+            return Err(JoinAnswer::Refused {
+                because: format!("this token is only valid for a node called {name}").into(),
+            });
         }
         if request.speaks < config.entry_version {
             let (theirs, ours) = (request.speaks, config.entry_version);
             let because =
                 format!("it supports log entries up to version {theirs}, but the log contains some of version {ours}");
-            return Err(JoinAnswer::Refused { because });
+            return Err(JoinAnswer::Refused { because: because.into() });
         }
         if !self.can_sign() && !self.is_key_external {
             let because = "the leader does not have the cluster's CA key yet; if no voter has it, copy \
                            identity/ca-key.pem from a former voter to the leader, and restart that"
                 .to_owned();
-            return Err(JoinAnswer::Later { because });
+            return Err(JoinAnswer::Later { because: because.into() });
         }
         // A newcomer that did not get the answer to an earlier request is a member already, and keeps its id.
         let id = invitation.taken.map_or(config.next_id, |taken| taken.by);
@@ -460,16 +466,16 @@ impl AccessControl {
         let wanted = own_name.or(invitation.name.as_ref()).cloned().unwrap_or_else(|| id.to_string());
         // Checked before anything is committed: a member that cannot be named or certified would be useless.
         if !is_client_name(&wanted) || wanted == LEADER_WORD {
-            return Err(JoinAnswer::Refused { because: format!("`{wanted}` is not a valid node name") });
+            return Err(JoinAnswer::Refused { because: format!("`{wanted}` is not a valid node name").into() });
         }
         if known.is_none() && !is_for_others(&request.address) {
             let because = format!("other nodes cannot connect to {}: join with --advertise HOST:PORT", request.address);
-            return Err(JoinAnswer::Refused { because });
+            return Err(JoinAnswer::Refused { because: because.into() });
         }
         if let Some(authority) = self.authority.as_ref().filter(|_| self.can_sign()) {
             let hosts = [host_of(&request.address).to_owned()];
             let tried = authority.sign(&request.signing_request, &Subject::Node(id), &hosts, LEAF_VALID_DAYS);
-            tried.map_err(|error| JoinAnswer::Refused { because: error.to_string() })?;
+            tried.map_err(|error| JoinAnswer::Refused { because: error.to_string().into() })?;
         }
         let member = Member {
             id,
@@ -498,20 +504,20 @@ impl AccessControl {
                 let (name, refusal) = (config.name_of(by), text(refusal));
                 let because =
                     format!("{refusal}; to replace it, create a token for that: raftctl token create --replace {name}");
-                JoinAnswer::Refused { because }
+                JoinAnswer::Refused { because: Reason::NameTaken.because(because) }
             }
             ChangeOutcome::Refused(
                 refusal @ (ChangeRefusal::Taken { .. }
                 | ChangeRefusal::Unusable { .. }
                 | ChangeRefusal::TooManyMembers
                 | ChangeRefusal::NoVoters),
-            ) => JoinAnswer::Refused { because: text(refusal) },
+            ) => JoinAnswer::Refused { because: text(refusal).into() },
             ChangeOutcome::Refused(ChangeRefusal::NotInvited { .. }) => {
-                JoinAnswer::Refused { because: NOT_INVITED.to_owned() }
+                JoinAnswer::Refused { because: NOT_INVITED.to_owned().into() }
             }
-            ChangeOutcome::Refused(refusal) => JoinAnswer::Later { because: text(refusal) },
+            ChangeOutcome::Refused(refusal) => JoinAnswer::Later { because: text(refusal).into() },
             ChangeOutcome::Busy | ChangeOutcome::Unknown => {
-                JoinAnswer::Later { because: "the leader has changed, or is overloaded".to_owned() }
+                JoinAnswer::Later { because: "the leader has changed, or is overloaded".into() }
             }
         };
         Some((joiner, answer))
@@ -537,9 +543,9 @@ impl AccessControl {
             // The invitation still belongs to this newcomer, so it may send its request again. The cluster removes a
             // new member that never connects.
             Err(Refused::Invalid { because }) => {
-                JoinAnswer::Refused { because: format!("cannot issue a certificate: {because}") }
+                JoinAnswer::Refused { because: format!("cannot issue a certificate: {because}").into() }
             }
-            Err(refused) => JoinAnswer::Refused { because: format!("cannot issue a certificate: {refused:?}") },
+            Err(refused) => JoinAnswer::Refused { because: format!("cannot issue a certificate: {refused:?}").into() },
         }
     }
 }
@@ -592,7 +598,7 @@ fn valid_days(subject: &Subject, wanted: Option<u32>) -> i64 {
 
 /// The answer to a request that has waited while its client lost its rights.
 pub(crate) fn closing() -> Refused {
-    Refused::Denied { because: "this connection is closing".to_owned() }
+    Refused::Denied { because: "this connection is closing".into() }
 }
 
 /// The invitation that the newcomer's secret proves, if it may still use it.

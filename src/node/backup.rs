@@ -7,6 +7,7 @@ use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::Advice;
 use raftctl_kv::api::ArchiveFacts;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::{Level, Log};
@@ -84,7 +85,7 @@ pub struct ArchiverReport {
     /// The last time at which this node had nothing left to upload.
     pub current_at: Instant,
     /// Why the last attempt failed, and the next step.
-    pub error: Option<(String, String)>,
+    pub error: Option<(String, Advice)>,
     /// What the last verification found.
     pub damage: Option<String>,
     /// Whether a node has caused that, and not the store.
@@ -175,11 +176,12 @@ impl ArchiverReport {
     /// None is an error, because the cluster works and must remain changeable.
     pub(crate) fn problems(&self, node: Option<&str>) -> impl Iterator<Item = Problem> + use<> {
         let delay = self.current_at.elapsed();
-        let late = (delay > DELAY_MAX).then(|| (format!("it is {} s behind", delay.as_secs()), STORE_FIX.to_owned()));
-        let unseen =
-            self.seen_at.map(|seen_at| seen_at.elapsed()).filter(|age| *age > SEEN_AGE_MAX).map(|age| {
-                (format!("the leader has not seen the archive for {} s", age.as_secs()), STORE_FIX.to_owned())
-            });
+        let late = (delay > DELAY_MAX).then(|| (format!("it is {} s behind", delay.as_secs()), STORE_FIX.into()));
+        let unseen = self
+            .seen_at
+            .map(|seen_at| seen_at.elapsed())
+            .filter(|age| *age > SEEN_AGE_MAX)
+            .map(|age| (format!("the leader has not seen the archive for {} s", age.as_secs()), STORE_FIX.into()));
         let stalled = self.error.clone().or(late).or(unseen).map(|(cause, fix)| {
             let place = node.map_or_else(String::new, |node| format!(" on {node}"));
             Problem::new(

@@ -249,7 +249,7 @@ pub(crate) async fn ask_one(
     let first = responses.map_err(|error| error.to_string())?.into_iter().next();
     match first.map(|response| response.answer) {
         Some(Answer::Administered(answer)) => Ok(answer),
-        Some(Answer::Refused(Refused::Unavailable { because } | Refused::Denied { because })) => Err(because),
+        Some(Answer::Refused(Refused::Unavailable { because } | Refused::Denied { because })) => Err(because.text),
         other => Err(format!("{other:?}")),
     }
 }

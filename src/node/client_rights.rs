@@ -107,7 +107,7 @@ impl EventLoop {
     }
 
     fn change_to_keep(&self, client: ClientId, json: &[u8]) -> Result<Change, Refused> {
-        let invalid = |because: String| Refused::Invalid { because };
+        let invalid = |because: String| Refused::Invalid { because: because.into() };
         self.replica.may_record("keeping a cluster", ENTRY_VERSION_OF_SUCCESSION)?;
         let request: KeepRequest = serde_json::from_slice(json).map_err(|error| invalid(error.to_string()))?;
         let core = self.replica.core();
@@ -131,7 +131,7 @@ impl EventLoop {
     }
 
     fn declarations_after(&self, client: ClientId, json: &[u8]) -> Result<Declarations, Refused> {
-        let invalid = |because: String| Refused::Invalid { because };
+        let invalid = |because: String| Refused::Invalid { because: because.into() };
         self.replica.may_record("declared clients", ENTRY_VERSION_OF_DECLARATIONS)?;
         let change: DeclarationChange = serde_json::from_slice(json).map_err(|error| invalid(error.to_string()))?;
         // The rules of connections follow the configuration only at the end of a turn.

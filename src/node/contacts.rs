@@ -9,6 +9,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::{Level, Log};
 use raftctl_raft::{Config, Index, MEMBERS_MAX, NodeId};
@@ -92,7 +93,7 @@ impl EventLoop {
                 Distrust::Authority => Code::CertificateRefused,
             };
             let message = format!("{own} cannot connect to {name}: {because}");
-            Some(Problem::new(code, Severity::Error, Some(name), message, format!("raftctl explain {code}")))
+            Some(Problem::new(code, Severity::Error, Some(name), message, raftctl("explain").with(&code)))
         };
         apart.filter_map(problem).collect()
     }
@@ -106,7 +107,10 @@ impl EventLoop {
             let own = self.name_of(core.id());
             let message =
                 format!("{name} knows that {own}, the leader, was removed, so {own} has an old copy of its data");
-            let fix = format!("stop writing, and keep the data of {name}, which is newer: raftctl explain E0708");
+            let fix = (
+                format!("stop writing, and keep the data of {name}, which is newer: "),
+                raftctl("explain").with(Code::ReplicasDiffer),
+            );
             Problem::new(Code::ReplicasDiffer, Severity::Error, Some(name), message, fix)
         };
         members.map(|member| problem(&member.name)).collect()

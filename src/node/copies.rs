@@ -7,6 +7,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::Level;
 use raftctl_raft::{Index, Lineage, NodeId, Registration, StorageId, Time};
@@ -133,12 +134,15 @@ impl EventLoop {
             let (message, fix) = match self.copies.connected.get(peer).filter(|_| !refused.is_outdated) {
                 Some(other) => (
                     format!("two copies of {name}'s data directory are running, at {other} and at {address}"),
-                    "stop the process that uses the copy, and move its directory aside",
+                    "stop the process that uses the copy, and move its directory aside".into(),
                 ),
                 None => (
                     format!("an outdated copy of {name}'s data directory tried to run, at {address}"),
-                    "keep that directory until you know that it has no newer writes; `raftctl explain E0611` \
-                     explains what to do",
+                    Advice::from((
+                        "keep that directory until you know that it has no newer writes; `",
+                        raftctl("explain").with(Code::OutdatedCopy),
+                        "` explains what to do",
+                    )),
                 ),
             };
             Some(Problem::new(Code::CopiedDirectory, Severity::Error, Some(name), message, fix))

@@ -33,12 +33,12 @@ impl Cuts {
     pub fn cut(&mut self, links: &CutLinks, end: End, own: NodeId, config: &Config) -> Result<CutLinks, Refused> {
         if !self.is_allowed {
             let because = "network links can only be cut at nodes started by `cluster up`".to_owned();
-            return Err(Refused::Invalid { because });
+            return Err(Refused::Invalid { because: because.into() });
         }
         let is_peer = |id: &NodeId| *id != own && config.member(*id).is_some();
         if let Some(stranger) = links.from.iter().chain(&links.to).find(|id| !is_peer(id)) {
             return Err(Refused::Invalid {
-                because: format!("{} is not another member of the cluster", config.name_of(*stranger)),
+                because: format!("{} is not another member of the cluster", config.name_of(*stranger)).into(),
             });
         }
         self.from.extend(links.from.iter().map(|id| (*id, end)));

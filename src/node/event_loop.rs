@@ -19,6 +19,7 @@ use raftctl_kv::api::{Answer, ClientId, Refused, Request, RequestBody, Response}
 use raftctl_kv::codec::client::command_bytes;
 use raftctl_kv::codec::peer::PeerMessage;
 use raftctl_observe::{Level, Log, describe, severity};
+use raftctl_raft::event::may_quote_program;
 use raftctl_raft::{Event, Fault, Message, NodeId, Time};
 use raftctl_replica::serving::{Obstacle, add_note};
 use raftctl_replica::{Input, Outputs, Replica};
@@ -546,7 +547,7 @@ impl EventLoop {
         let answer = match request.ask {
             RequestBody::Snapshot { .. } if !self.membership.access.reads_backups(client, &self.replica) => {
                 let because = "the requesting raftctl is too old to read a backup of this cluster: upgrade it there";
-                Err(Refused::Invalid { because: because.to_owned() })
+                Err(Refused::Invalid { because: because.to_owned().into() })
             }
             RequestBody::Metrics => Ok(Answer::Metrics(self.metrics(now))),
             RequestBody::Cut { links, lasts } => self.cut(&links, lasts.map(|span| now + span)).map(Answer::Links),
@@ -584,7 +585,7 @@ impl EventLoop {
         self.native_clients.withhold(client, &mut response.answer, self.replica.machine());
         self.native_clients.redact(client, &mut response.answer);
         if let Answer::Refused(Refused::Denied { because }) = &response.answer {
-            self.log_denial(client, because);
+            self.log_denial(client, because.text.as_str());
         }
         self.counts.answers.add(response.answer.outcome(), 1);
         self.pacing.note_answered(client, response.id);
@@ -652,8 +653,9 @@ impl EventLoop {
             self.counts.snapshots_taken += u64::from(matches!(event, Event::SnapshotTaken { .. }));
             // Most events are not logged, and building a sentence takes time.
             if self.log.is_enabled(severity(&event)) {
+                let may_quote = self.program.is_some() && may_quote_program(event.name());
                 let (level, line) = describe(event, |id| self.name_of(id));
-                self.log.line(level, &line);
+                if may_quote { self.log.about_program(level, None, &line) } else { self.log.line(level, &line) }
             }
         }
         outputs.more |= self.scheduling.queues.is_ready() && !self.journal.is_full();

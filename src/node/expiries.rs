@@ -38,7 +38,7 @@ impl EventLoop {
                 for authority in path {
                     let mut expiry = known.use_of_ca(client, authority, now_s).with_advice(access.is_key_external());
                     if expiry.used_s.is_some() {
-                        expiry.fix = format!("{}; client {} has used it last", expiry.fix, client.name);
+                        expiry.fix = (&expiry.fix, format!("; client {} has used it last", client.name)).into();
                     }
                     of_clients.push(expiry);
                 }
@@ -76,7 +76,7 @@ impl EventLoop {
             expiry.used_s = expiry.used_s.and(known.last_use_s(admitted, now_s()));
         }
         let is_key_external = self.membership.access.is_key_external();
-        expiry.fix = client_advice(admitted, known.is_renewed(client), is_key_external).to_string();
+        expiry.fix = client_advice(admitted, known.is_renewed(client), is_key_external);
         expiry
     }
 }

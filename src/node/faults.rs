@@ -39,7 +39,7 @@ impl Faults {
     /// This node does not allow faults, a peer is not another member of the cluster, or a time is too long. Nothing has
     /// changed then.
     pub fn inject(&mut self, request: FaultRequest, now: Time, own: NodeId, config: &Config) -> Result<(), Refused> {
-        let refuse = |because: String| Err(Refused::Invalid { because });
+        let refuse = |because: String| Err(Refused::Invalid { because: because.into() });
         if !self.is_allowed {
             return refuse("only nodes started by `cluster up` can be made slow or lossy".to_owned());
         }

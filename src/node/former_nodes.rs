@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_net::host_names::is_loopback;
 use raftctl_observe::{Level, Log};
@@ -87,12 +88,21 @@ fn problem(own: Option<&str>, found: &Found, mut callers: Vec<String>) -> Option
     let running = found.as_deref().unwrap_or_default();
     callers.retain(|caller| running.iter().all(|old| old.address != *caller));
     let fix = if callers.is_empty() && running.iter().all(|old| old.host.is_some()) {
-        "stop them for good, and keep their data: raftctl cluster up FILE"
+        Advice::from(("stop them for good, and keep their data: ", raftctl("cluster up").with_cluster_file()))
     } else if running.is_empty() && callers.iter().all(|caller| is_loopback(host_of(caller))) {
-        "they run on the same machine as this cluster: find the old cluster there with `raftctl cluster ls`, and stop \
-         it with `raftctl cluster down NAME`, which keeps its data"
+        Advice::from((
+            "they run on the same machine as this cluster: find the old cluster there with `",
+            raftctl("cluster ls"),
+            "`, and stop it with `",
+            raftctl("cluster down").with("NAME"),
+            "`, which keeps its data",
+        ))
     } else {
-        "stop them on their machines, and disable their services; `raftctl explain E0615` has the commands"
+        Advice::from((
+            "stop them on their machines, and disable their services; `",
+            raftctl("explain").with(Code::FormerNodes),
+            "` has the commands",
+        ))
     };
     let all: Vec<String> = running.iter().map(OldNode::to_string).chain(callers).collect();
     if all.is_empty() {
@@ -137,7 +147,7 @@ mod tests {
     #[test]
     fn old_nodes_on_the_same_machine_are_stopped_as_a_local_cluster() {
         let fix = |caller: &str| problem(Some("n1"), &Ok(Vec::new()), vec![caller.to_owned()]).unwrap().fix;
-        assert!(fix("127.0.0.1:7102").contains("raftctl cluster down NAME"));
-        assert!(fix("10.0.0.2:7101").contains("disable their services"));
+        assert!(fix("127.0.0.1:7102").to_string().contains("raftctl cluster down NAME"));
+        assert!(fix("10.0.0.2:7101").to_string().contains("disable their services"));
     }
 }

@@ -210,7 +210,7 @@ impl EventLoop {
         let sender = self.membership.access.node_of(client).expect("only members are admitted with this request");
         let merged = serde_json::from_slice(json)
             .map(|list| self.services.principals.list.merge(sender, list))
-            .map_err(|error| Refused::Invalid { because: error.to_string() });
+            .map_err(|error| Refused::Invalid { because: error.to_string().into() });
         self.answer_about_clients(client, id, merged.map(|()| Vec::new()));
     }
 

@@ -25,7 +25,7 @@ impl EventLoop {
             let read =
                 READERS.compute(move || read_part(&RealDisk, &data_dir, &part).map_err(|error| error.to_string()));
             let read = read.await.unwrap_or_else(|| Err("the node is stopping".to_owned()));
-            let refused = |because| Answer::Refused(Refused::Unavailable { because });
+            let refused = |because: String| Answer::Refused(Refused::Unavailable { because: because.into() });
             let answer = read.map_or_else(refused, |bytes| Answer::SnapshotPart(bytes.into()));
             place.send((client, Response { id, answer }.into()));
         });

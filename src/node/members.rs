@@ -6,9 +6,11 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::api::{
-    Administration, AdministrationAnswer, Answer, ClientId, Refused, Request, RequestBody, Response, SettingsChange,
+    Administration, AdministrationAnswer, Answer, ClientId, Reason, Refused, Request, RequestBody, Response,
+    SettingsChange,
 };
 use raftctl_kv::codec::client::STATUS_REQUEST_BIT;
 use raftctl_net::host_names::is_loopback;
@@ -139,8 +141,10 @@ impl MembershipSync {
         let host = self.needed_hosts.iter().find(|host| !named.contains(host))?;
         let node = name.unwrap_or("a node");
         let message = format!("etcd clients cannot verify {node}, because its certificate lacks the host {host}");
-        let fix = "its log shows why it gets no new one; if you keep the CA key, sign its request: \
-                   raftctl cert sign --ca DIR";
+        let fix = (
+            "its log shows why it gets no new one; if you keep the CA key, sign its request: ",
+            raftctl("cert sign").with("--ca DIR"),
+        );
         Some(Problem::new(Code::CertificateLacksHost, Severity::Warning, name, message, fix))
     }
 
@@ -330,7 +334,7 @@ impl EventLoop {
         for (client, id) in core::mem::take(&mut self.membership.renewals_waiting) {
             let answer = match &outcome {
                 Ok(()) => Answer::Administered(AdministrationAnswer::Changed { at }),
-                Err(because) => Answer::Refused(Refused::Unavailable { because: because.clone() }),
+                Err(because) => Answer::Refused(Refused::Unavailable { because: because.clone().into() }),
             };
             self.answer(client, Response { id, answer });
         }
@@ -357,7 +361,7 @@ impl EventLoop {
             RequestBody::Administer(Administration::Renew) if self.membership.access.is_key_external() => {
                 // The node asks for a signature now, which `cert sign` then finds.
                 self.request_renewal();
-                let because = "the admin must sign the requests of nodes: raftctl cert sign --ca DIR".to_owned();
+                let because = Reason::AwaitsSignature.because("the admin must sign the requests of nodes");
                 Answer::Refused(Refused::Invalid { because })
             }
             RequestBody::Administer(Administration::Renew) => {

@@ -79,7 +79,7 @@ mod tests {
         let limits = vec![MemoryLimit::new(160 * MIB, used_mib * MIB, "it allows")];
         let load = Load { state_bytes: facts.state_bytes, pending_bytes_max: 64 * MIB, ..Load::default() };
         let reading = Gauge::default().read(MemoryUse { resident_bytes: 0, limits }, load);
-        facts.problem(&reading, Some("n1")).map(|problem| (problem.severity, problem.fix))
+        facts.problem(&reading, Some("n1")).map(|problem| (problem.severity, problem.fix.to_string()))
     }
 
     #[test]

@@ -170,7 +170,7 @@ impl NativeClients {
         {
             // The usual reason would name a key that the client may not know.
             let because = format!("{} may no longer read all of these keys", principal.name);
-            *answer = Answer::Refused(Refused::Denied { because });
+            *answer = Answer::Refused(Refused::Denied { because: because.into() });
         }
     }
 
@@ -184,15 +184,16 @@ impl NativeClients {
             // These steps have the names and prefixes of other clients.
             let codes = [Code::KnownClientExpiring, Code::ClientCaExpiring];
             for problem in status.problems.iter_mut().filter(|problem| codes.contains(&problem.code)) {
-                problem.fix = "ask an admin, whose status shows the steps".to_owned();
+                problem.fix = "ask an admin, whose status shows the steps".into();
             }
-            let own = format!("client {} ", connection.principal.name);
             let anonymous = [
                 (Code::QuotaFull, "the quota of a client is full"),
                 (Code::InjectedFault, "another client has a fault on purpose"),
                 (Code::KnownClientExpiring, "the certificate of another client has expired, or expires soon"),
             ];
-            for problem in status.problems.iter_mut().filter(|problem| !problem.message.contains(&own)) {
+            for problem in
+                status.problems.iter_mut().filter(|problem| problem.client.as_ref() != Some(&connection.principal.name))
+            {
                 if let Some((_, message)) = anonymous.iter().find(|(code, _)| *code == problem.code) {
                     problem.message = (*message).to_owned();
                 }
@@ -266,7 +267,7 @@ impl Connection {
     fn count_answer(&self, answer: &Answer) {
         let load = &self.principal.load;
         match answer {
-            Answer::Refused(Refused::Denied { because }) => load.count_refusal(Some(because)),
+            Answer::Refused(Refused::Denied { because }) => load.count_refusal(Some(because.text.as_str())),
             Answer::Refused(Refused::Busy) => load.count_refusal(None),
             Answer::SnapshotPart(part) => load.count_sent(part.len()),
             // Reports about clients have this form too, and monitoring does not appear as load.
@@ -298,9 +299,9 @@ impl Connection {
         has_authors: bool,
         buffer: &mut BytesMut,
     ) -> Result<(), Refused> {
-        match has_author(command).map_err(|error| Refused::Invalid { because: error.to_string() })? {
+        match has_author(command).map_err(|error| Refused::Invalid { because: error.to_string().into() })? {
             true if !self.is_node => {
-                return Err(Refused::Invalid { because: "only a node names the author of a write".to_owned() });
+                return Err(Refused::Invalid { because: "only a node names the author of a write".into() });
             }
             // The other node may have a configuration that this one has replaced. No replica would check the prefixes.
             true if has_authors || prefixes_of(command).is_none() => {}
@@ -308,7 +309,7 @@ impl Connection {
             false if verdict == Verdict::Allowed => {}
             _ => {
                 let because = "a limited identity cannot use leases until the upgrade is finished".to_owned();
-                return Err(Refused::Unavailable { because });
+                return Err(Refused::Unavailable { because: because.into() });
             }
         }
         Ok(())
@@ -470,12 +471,20 @@ mod tests {
             let (meter, mut clients) = (ClientMeter::default(), NativeClients::default());
             clients.add(ClientId(1), Principal::new(meter.counter("shop"), "shop".to_owned(), prefixes), false);
             let mut facts = NodeStatus::default();
-            for (code, message, fix) in [
-                (Code::KnownClientExpiring, "the certificate of client shop expires", "--prefix=billing/"),
-                (Code::KnownClientExpiring, "the certificate of client billing expires", ""),
-                (Code::QuotaFull, "the quotas of billing, shop are full", ""),
+            for (code, client, message, fix) in [
+                (
+                    Code::KnownClientExpiring,
+                    Some("shop"),
+                    "the certificate of client shop expires",
+                    "--prefix=billing/",
+                ),
+                (Code::KnownClientExpiring, Some("billing"), "the certificate of client billing expires", ""),
+                (Code::QuotaFull, None, "the quotas of billing, shop are full", ""),
             ] {
-                facts.problems.push(Problem::new(code, Severity::Warning, None, message, fix));
+                facts.problems.push(Problem {
+                    client: client.map(str::to_owned),
+                    ..Problem::new(code, Severity::Warning, None, message, fix)
+                });
             }
             let mut answer = Answer::Status(Box::new(facts));
             clients.redact(ClientId(1), &mut answer);

@@ -88,14 +88,15 @@ async fn test(store: WitnessStore, is_present: bool, others: Vec<ClientOptions>,
 async fn probe(other: ClientOptions, address: String, marker: u32) -> Result<bool, Refused> {
     let Endpoint { id, name, .. } = other.endpoints[0].clone();
     let unasked = |error: &dyn core::fmt::Display| Refused::Invalid {
-        because: format!("cannot ask {name} whether it reaches the witness: {error}; try again when {name} is up"),
+        because: format!("cannot ask {name} whether it reaches the witness: {error}; try again when {name} is up")
+            .into(),
     };
     let mut client = Client::start(other).map_err(|error| unasked(&error))?;
     let probed = client.probe_witness(id, address, marker, PROBE_TIME_MAX).await;
     client.close().await;
     probed.map_err(|error| match error {
         ClientError::Invalid { because } => {
-            Refused::Invalid { because: format!("on the machine of {name}, {because}") }
+            Refused::Invalid { because: format!("on the machine of {name}, {because}").into() }
         }
         error => unasked(&error),
     })
@@ -142,7 +143,7 @@ impl EventLoop {
 
     fn wanted_witness(&self, client: ClientId, id: u64, address: &str) -> Result<(Wanted, WitnessStore), Refused> {
         let parsed = address.parse::<WitnessAddress>();
-        let parsed = parsed.map_err(|error| Refused::Invalid { because: error.to_string() })?;
+        let parsed = parsed.map_err(|error| Refused::Invalid { because: error.to_string().into() })?;
         if self.new_witness.wanted.is_some() {
             return Err(Refused::Busy);
         }
@@ -199,7 +200,7 @@ impl EventLoop {
         if is_present && !core.config().allows_witness_id() {
             let because = "the witness can be created again only when all members run this version of raftctl; finish \
                            the upgrade first";
-            return Err(Refused::Invalid { because: because.to_owned() });
+            return Err(Refused::Invalid { because: because.to_owned().into() });
         }
         self.remove_witness(wanted, None)
     }
@@ -245,7 +246,7 @@ impl EventLoop {
         let id = if core.config().allows_witness_id() { WitnessId::drawn(rand::random()) } else { WitnessId::NONE };
         let first = core.first_witness_state(id);
         let failed = |error: WitnessError| Refused::Invalid {
-            because: format!("{error}; the cluster has no witness now; {}", error.fix()),
+            because: format!("{error}; the cluster has no witness now; {}", error.fix()).into(),
         };
         self.new_witness
             .begin(wanted, async move { store.create(first).await.map(|()| Step::Created(id)).map_err(failed) });
@@ -253,5 +254,5 @@ impl EventLoop {
 }
 
 fn refusal(error: WitnessError) -> Refused {
-    Refused::Invalid { because: format!("{error}; {}", error.fix()) }
+    Refused::Invalid { because: format!("{error}; {}", error.fix()).into() }
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_kv::api::Refused;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::{Level, Log};
@@ -163,16 +164,18 @@ impl EventLoop {
     /// The answer to each request for keys while this node is known to lack archived writes.
     pub(crate) fn old_volume_refusal(&self) -> Option<Refused> {
         let cause = self.old_volume.as_ref()?.cause()?;
-        Some(Refused::Unavailable { because: format!("{cause} ({})", Code::BehindArchive) })
+        Some(Refused::Unavailable { because: format!("{cause} ({})", Code::BehindArchive).into() })
     }
 
     pub(crate) fn old_volume_problem(&self, name: Option<&str>) -> Option<Problem> {
         let cause = self.old_volume.as_ref().filter(|volume| volume.is_reported)?.cause()?;
         let message = format!("{} serves nothing: {cause}", name.unwrap_or("this node"));
-        let fix = "start the members that have these writes; \
-                   if all volumes are older copies, restore the archive: raftctl cluster up FILE --fresh --restore ADDRESS; \
-                   on Kubernetes, approve the recovery that the pods propose in their logs; \
-                   for other containers, or to keep the older state: raftctl explain E0759";
+        let fix = Advice::from((
+            "start the members that have these writes; if all volumes are older copies, restore the archive: ",
+            raftctl("cluster up").with_cluster_file().with("--fresh --restore ADDRESS"),
+            "; on Kubernetes, approve the recovery that the pods propose in their logs; for other containers, or to keep the older state: ",
+            raftctl("explain").with(Code::BehindArchive),
+        ));
         Some(Problem::new(Code::BehindArchive, Severity::Error, name, message, fix))
     }
 }

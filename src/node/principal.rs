@@ -217,7 +217,7 @@ impl Principal {
         let has_star = prefixes.to_vec().iter().any(|prefix| prefix.contains('*'));
         let hint = if has_star { "; a `*` in a prefix is not a wildcard" } else { "" };
         Refused::Denied {
-            because: format!("{} is limited to keys that begin with {prefixes}{wanted}{hint}", self.name),
+            because: format!("{} is limited to keys that begin with {prefixes}{wanted}{hint}", self.name).into(),
         }
     }
 

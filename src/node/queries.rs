@@ -14,7 +14,6 @@ use raftctl_kv::read_cost::{ReadCost, SHORT_BYTES_MAX};
 use raftctl_kv::state_machine::queries::PART_BYTES_MAX;
 use raftctl_kv::state_machine::{Need, Prefixes, QueryResponse, StateMachine, StoreQuery};
 use raftctl_raft::Index;
-use raftctl_replica::NO_PROGRAM;
 use raftctl_system::threads::Threads;
 use raftctl_transport::budget::Budget;
 use tokio::sync::Semaphore;
@@ -107,7 +106,7 @@ impl Queries {
 impl EventLoop {
     /// Begins to answer a query, or refuses it.
     pub(crate) fn take_query(&mut self, client: ClientId, id: u64, query: &Bytes) {
-        let query = decode_query(query).map_err(|error| Refused::Invalid { because: error.to_string() });
+        let query = decode_query(query).map_err(|error| Refused::Invalid { because: error.to_string().into() });
         let begun = query.and_then(|query| {
             let place = self.place_for_answer()?;
             self.begin_query(client, id, query, place)
@@ -149,7 +148,7 @@ impl EventLoop {
         if let StoreQuery::Program { read } = query.query {
             self.replica.note_program_wanted();
             if let Some(because) = self.replica.program_blocked() {
-                return Err(Refused::Unavailable { because: because.to_owned() });
+                return Err(Refused::Unavailable { because: because.to_owned().into() });
             }
             let program = self.program.as_ref().map(Program::reader);
             let permit =
@@ -224,9 +223,9 @@ impl Search {
         if let Some(user) = &self.user
             && let Some(need) = Need::of_query(&self.query).iter().find(|need| !self.state.user_allows(user, need))
         {
-            return Err(Refused::Denied { because: beyond_user(user, need) });
+            return Err(Refused::Denied { because: beyond_user(user, need).into() });
         }
-        let stopping = || Refused::Unavailable { because: "the node is stopping".to_owned() };
+        let stopping = || Refused::Unavailable { because: "the node is stopping".into() };
         let search = match SHORT_QUERIES.compute(move || self.find_if_short()).await.ok_or_else(stopping)? {
             ControlFlow::Break(result) => return Ok(result),
             ControlFlow::Continue(search) => search,
@@ -276,22 +275,23 @@ async fn read_program(
     read: Vec<u8>,
     (consistency, at_least): (Consistency, Index),
 ) -> Result<Answer, Refused> {
-    let program = program.ok_or_else(|| Refused::Unavailable { because: NO_PROGRAM.to_owned() })?;
+    let program = program.ok_or_else(Refused::without_program)?;
     let View { at, program_calls_given_up_to, .. } =
         state_handle.position(consistency, at_least).await.map_err(refused)?;
     let needed = if consistency == Consistency::Stale { at_least } else { at };
     if program_calls_given_up_to < needed {
-        return Err(Refused::Unavailable { because: BEHIND.to_owned() });
+        return Err(Refused::Unavailable { because: BEHIND.to_owned().into() });
     }
     let answer = timeout(PROGRAM_READ_TIME_MAX, program.read(read)).await;
     let late = || Err(format!("the program did not answer for {} s", PROGRAM_READ_TIME_MAX.as_secs()));
-    let answer = answer.unwrap_or_else(|_| late()).map_err(|because| Refused::Unavailable { because })?;
+    let answer =
+        answer.unwrap_or_else(|_| late()).map_err(|because| Refused::Unavailable { because: because.into() })?;
     Ok(Answer::Found { result: encode_found(Ok(QueryResponse::Program(answer))), at })
 }
 
 fn refused(error: StateQueryError) -> Refused {
     match error {
         StateQueryError::Busy => Refused::Busy,
-        error => Refused::Unavailable { because: error.to_string() },
+        error => Refused::Unavailable { because: error.to_string().into() },
     }
 }

@@ -10,9 +10,10 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use raftctl_diagnostic::Code;
-use raftctl_kv::api::clients::{QUOTA_REASON, QuotaUse};
+use raftctl_diagnostic::advice::raftctl;
+use raftctl_kv::api::clients::QuotaUse;
 use raftctl_kv::api::problems::{Problem, Severity};
-use raftctl_kv::api::{Refused, RequestBody};
+use raftctl_kv::api::{Reason, Refused, RequestBody};
 use raftctl_kv::codec::entry::author_of;
 use raftctl_raft::Time;
 use raftctl_replica::Replica;
@@ -98,7 +99,9 @@ impl Quotas {
             && let Some(quota) = self.full_quota(name)
             && adds_data(command, replica.machine())
         {
-            return Err(Refused::Denied { because: format!("{QUOTA_REASON}{name} may store {quota} bytes") });
+            return Err(Refused::Denied {
+                because: Reason::Quota.because(format!("quota exceeded: {name} may store {quota} bytes")),
+            });
         }
         Ok(())
     }
@@ -119,8 +122,9 @@ impl Quotas {
             2..=NAMED_MAX => format!("the quotas of {} are full", full.join(", ")),
             count => format!("the quotas of {} and {} more are full", full[..NAMED_MAX].join(", "), count - NAMED_MAX),
         };
-        let fix = "raise `quota`, or delete keys; for the use, see: raftctl top";
-        Some(Problem::new(Code::QuotaFull, Severity::Warning, None, message, fix))
+        let fix = ("raise `quota`, or delete keys; for the use, see: ", raftctl("top"));
+        let client = (full.len() == 1).then(|| full[0].to_string());
+        Some(Problem { client, ..Problem::new(Code::QuotaFull, Severity::Warning, None, message, fix) })
     }
 
     fn is_outdated(&self, replica: &Replica) -> bool {

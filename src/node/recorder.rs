@@ -609,7 +609,7 @@ impl EventLoop {
     pub(crate) fn take_story_request(&mut self, now: Time, client: ClientId, id: u64, request: StoryRequest) {
         let refused = if request.detailed && !self.story.is_local_cluster {
             let because = "messages can only be followed at nodes started by `cluster up`".to_owned();
-            Some(Refused::Invalid { because })
+            Some(Refused::Invalid { because: because.into() })
         } else {
             (self.story.waiting.len() >= WAITING_MAX).then_some(Refused::Busy)
         };

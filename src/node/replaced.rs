@@ -6,6 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::{Advice, last_resort, raftctl};
 use raftctl_kv::api::Refused;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::{Level, Log};
@@ -93,16 +94,17 @@ impl EventLoop {
     /// The answer to each request for keys.
     pub(crate) fn replacement_refusal(&self) -> Option<Refused> {
         let cause = self.replacement.in_force()?.cause();
-        Some(Refused::Unavailable { because: format!("{cause} ({})", Code::ClusterReplaced) })
+        Some(Refused::Unavailable { because: format!("{cause} ({})", Code::ClusterReplaced).into() })
     }
 
     pub(crate) fn replacement_problem(&self, name: Option<&str>) -> Option<Problem> {
         let message =
             format!("{} serves no keys: {}", name.unwrap_or("this node"), self.replacement.in_force()?.cause());
-        let fix = "use the other cluster, and shut this one down; \
-                   only if that restore was a mistake, stop the other cluster, and give up its writes: \
-                   raftctl snapshot keep-cluster FILE; \
-                   on Kubernetes, approve what the leader's pod proposes in its log";
+        let fix = Advice::from((
+            "use the other cluster, and shut this one down; only if that restore was a mistake, stop the other cluster, and give up its writes: ",
+            last_resort(raftctl("snapshot keep-cluster").with("FILE")),
+            "; on Kubernetes, approve what the leader's pod proposes in its log",
+        ));
         Some(Problem::new(Code::ClusterReplaced, Severity::Error, name, message, fix))
     }
 }

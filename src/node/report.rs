@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_kv::api::judgement::Known;
 use raftctl_kv::api::problems::{self, Gate, Problem, Severity};
 use raftctl_kv::api::{
@@ -248,7 +249,7 @@ impl EventLoop {
         let stolen = self.facts.backup.as_ref().and_then(|backup| backup.reports.borrow().stolen_key(config));
         let dir = Path::new(&self.facts.data_dir).parent();
         let upgrade = dir.is_some_and(|dir| layout::files::UPGRADE_OPEN.path_in(dir).exists()).then(|| {
-            let fix = "when the new version has proved itself: raftctl cluster upgrade --finish";
+            let fix = ("when the new version has proved itself: ", raftctl("cluster upgrade").with("--finish"));
             Problem::new(Code::UpgradeOpen, Severity::Info, None, "an upgrade is still open", fix)
         });
         stolen.into_iter().chain(upgrade).collect()
@@ -299,7 +300,7 @@ impl EventLoop {
     /// Codes of all problems that this node knows: its own, and those of the cluster around it. Only a leader knows of
     /// problems of others.
     fn problems(&self, status: &NodeStatus, judgement: Option<&Judgement>) -> Vec<&'static str> {
-        let mut codes: Vec<&'static str> = problems::of_node(status, &Default::default())
+        let mut codes: Vec<&'static str> = problems::of_node(status)
             .iter()
             .chain(&status.problems)
             .filter(|problem| problem.severity > Severity::Info)

@@ -4,6 +4,7 @@
 use std::path::Path;
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::{EtcdLimit, Level};
 use raftctl_storage::disk_space::INODES_MIN;
@@ -59,13 +60,16 @@ impl EventLoop {
     }
 
     /// The message about a long history, and the advice.
-    fn history_problem(&self, (bytes, limit_bytes): (u64, u64)) -> (String, String) {
+    fn history_problem(&self, (bytes, limit_bytes): (u64, u64)) -> (String, Advice) {
         let (kept, limit) = (bytes / MIB, limit_bytes / MIB);
         let message =
             format!("clients have not compacted {kept} MiB of changes; above {limit} MiB the oldest are discarded");
         let more = (2 * self.replica.settings().0.history_bytes).div_ceil(MIB);
-        let fix =
-            format!("make them compact more often, or keep more: `raftctl config set limits.history_bytes={more}MiB`");
+        let fix = Advice::from((
+            "make them compact more often, or keep more: `",
+            raftctl("config set").with(format_args!("limits.history_bytes={more}MiB")),
+            "`",
+        ));
         (message, fix)
     }
 

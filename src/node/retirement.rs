@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::Level;
 use raftctl_raft::{ClusterId, Index, LogId, Term};
@@ -47,9 +48,13 @@ impl EventLoop {
 
     /// They do no harm any more, so `status --check` passes.
     pub(crate) fn retired_nodes(&self, name: Option<&str>) -> Vec<Problem> {
-        let fix = "its data is kept on its machine, where reading it may need root; `raftctl explain E0615` shows how to copy writes";
+        let fix = (
+            "its data is kept on its machine, where reading it may need root; `",
+            raftctl("explain").with(Code::FormerNodes),
+            "` shows how to copy writes",
+        );
         let problem = |(address, reason): (&SocketAddr, &String)| {
-            Problem::new(Code::Superseded, Severity::Info, name, retired(*address, reason), fix)
+            Problem::new(Code::Superseded, Severity::Info, name, retired(*address, reason), fix.clone())
         };
         self.retirement.others.iter().map(problem).collect()
     }

@@ -162,7 +162,11 @@ fn judge_user(
             false => !is_write && condition.has_current_rights(),
         };
         // Another node may already have the permission that this one lacks.
-        if is_current { Refused::Denied { because } } else { Refused::Unavailable { because } }
+        if is_current {
+            Refused::Denied { because: because.into() }
+        } else {
+            Refused::Unavailable { because: because.into() }
+        }
     })
 }
 

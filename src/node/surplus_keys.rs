@@ -11,14 +11,14 @@ use std::{fs, iter};
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use raftctl_kv::api::{Administration, AdministrationAnswer, CertifyRequest};
+use raftctl_kv::api::{Administration, AdministrationAnswer, CertifyRequest, Reason};
 use raftctl_raft::{ClusterId, Config, NodeId};
 use raftctl_storage::layout::{self, BackupConfig, NodeFile, files};
+use raftctl_transport::Dialer;
 use raftctl_transport::identity::{
     AUTHORITY_KEY_FILE, Authority, ClientRole, Identity, NODE_ADMIN, SUCCESSOR_DIRECTORY, SigningRequest, Subject,
     read_certificates, staging_path,
 };
-use raftctl_transport::{Dialer, is_refused_as_removed};
 use tokio::time::timeout;
 
 use crate::cert_renewal::{ANSWER_TIME_MAX, ask_one};
@@ -192,7 +192,7 @@ impl Inquiry {
     async fn ask(&self, (node, address): (NodeId, String)) -> Option<Reply> {
         let mut connection = match self.dialer.dial(&address, node, self.cluster, ANSWER_TIME_MAX).await {
             Ok(connection) => connection,
-            Err(error) => return is_refused_as_removed(&error).then_some(Reply::RefusedAsRemoved),
+            Err(error) => return (error.reason() == Some(Reason::Removed)).then_some(Reply::RefusedAsRemoved),
         };
         let mut signs_among = Vec::new();
         if self.wants_proof {

@@ -25,5 +25,5 @@ pub use etcd_meter::{EtcdLimit, EtcdMeter, MeteredCall, MeteredConnection};
 pub use file::{LOG_FILE_BYTES_MAX, LogFile, old_log_file};
 pub use level::{Level, UnknownLevel};
 pub use line::{LINE_BYTES_MAX, LogLine, format_line, is_problem, read_line};
-pub use log::{Log, LogOptions};
+pub use log::{Log, LogOptions, PROGRAM_MARK};
 pub use refusals::RefusalLog;

@@ -26,6 +26,9 @@ const ECHO_LINES_MAX: usize = 1_024;
 /// Longest time that a stopping node waits for the terminal to take the last lines.
 const ECHO_DRAIN_MAX: Duration = Duration::from_millis(200);
 
+/// Begins each message that may quote the user's program. A redacted bundle leaves those out.
+pub const PROGRAM_MARK: &str = "[program] ";
+
 /// Options of a log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogOptions {
@@ -87,6 +90,12 @@ impl Log {
     /// Whether a line of this severity would be written. Callers check this before they build a long text.
     pub fn is_enabled(&self, level: Level) -> bool {
         level <= self.level
+    }
+
+    /// Writes one line that may quote the user's program.
+    pub fn about_program(&self, level: Level, code: Option<Code>, text: &str) {
+        let code = code.map_or_default(|code| format!("{code} "));
+        self.line(level, &format!("{code}{PROGRAM_MARK}{text}"));
     }
 
     /// Writes one line that begins with `code`, about which `raftctl explain` says more.

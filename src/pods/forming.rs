@@ -7,7 +7,7 @@ use raftctl_cluster::failures::unusable;
 use raftctl_cluster::joined::has_joined;
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::takeover::Takeover;
-use raftctl_cluster::waiting::{CONFLICT_FIX, Waiting};
+use raftctl_cluster::waiting::{Waiting, conflict_fix};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_formation::{Decision, Formation, Presence};
@@ -295,9 +295,9 @@ fn next_step(group: &Group, formation: &mut Formation, is_founder: bool) -> Resu
         Decision::WaitForMember(those) => {
             explained(waiting("A cluster has existed, but no member answers", described(&those)))
         }
-        Decision::Conflict(those) => {
-            Step::WaitBesideCluster(waiting("Its peers are in different clusters", described(&those)).fix(CONFLICT_FIX))
-        }
+        Decision::Conflict(those) => Step::WaitBesideCluster(
+            waiting("Its peers are in different clusters", described(&those)).fix(conflict_fix()),
+        ),
         _ => {
             let cause = match group.founder().filter(|founder| *founder != group.name) {
                 Some(founder) => format!("only {founder} creates it, or gets a backup"),

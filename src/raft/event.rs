@@ -608,6 +608,11 @@ pub fn role_word(role: Role, learner: bool) -> &'static str {
     }
 }
 
+/// Whether events with this name may have text or answers of the user's program.
+pub fn may_quote_program(name: &str) -> bool {
+    name.starts_with("program-") || ["call-skipped", "snapshot-failed"].contains(&name)
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;

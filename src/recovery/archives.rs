@@ -108,7 +108,7 @@ pub fn unusable(error: ArchiveError) -> Failure {
         _ => Code::NotInArchive,
     };
     let what = if error.is_unavailable() { "this machine cannot use the archive" } else { "cannot use the archive" };
-    Failure::new(code, what).because(&error).fix(error.fix().to_owned())
+    Failure::new(code, what).because(&error).fix(error.fix())
 }
 
 /// The store at an address, as this machine reaches it.
@@ -383,7 +383,7 @@ impl Archive {
             (ArchiveError::Unavailable { .. } | ArchiveError::Newer(_), _) | (ArchiveError::WrongKey(..), None) => {
                 failure
             }
-            (_, None) => failure.fix(format!("{}{}", error.fix(), undelete_advice(&self.shown))),
+            (_, None) => failure.fix((error.fix(), undelete_advice(&self.shown))),
             (ArchiveError::WrongKey(..), _) => {
                 failure.fix("add the former key: a key file may have one key on each line")
             }

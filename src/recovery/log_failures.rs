@@ -134,12 +134,18 @@ pub fn damaged(first: &Damage) -> Failure {
     }
     Failure::new(Code::Damaged, format!("damaged data in {}", first.file.display()))
         .cause(first.to_string())
-        .fix(AFTER_DAMAGE)
+        .fix(after_damage())
 }
 
 /// The next step after damage. Whether other nodes have the damaged entries is not known.
-pub const AFTER_DAMAGE: &str = "keep a copy: other nodes may lack these entries; `raftctl snapshot save FILE --from \
-                                DIR...` combines what is intact in their directories, and reports what is missing";
+pub fn after_damage() -> Advice {
+    (
+        "keep a copy: other nodes may lack these entries; `",
+        raftctl("snapshot save").with("FILE --from DIR..."),
+        "` combines what is intact in their directories, and reports what is missing",
+    )
+        .into()
+}
 
 /// Why the state at an entry of `source` cannot be computed.
 pub fn replay_failure(source: &Source, error: &ReplayError) -> Failure {

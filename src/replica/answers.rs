@@ -137,20 +137,20 @@ pub(crate) fn hint(config: &Config, leader: Option<NodeId>) -> Option<Hint> {
 pub(crate) fn refused(config: &Config, refusal: Refusal) -> Refused {
     match refusal {
         Refusal::NotLeader { leader } => Refused::NotLeader { leader: hint(config, leader) },
-        Refusal::Transferring { to } => {
-            Refused::Unavailable { because: format!("leadership is being handed over to {}", config.name_of(to)) }
-        }
+        Refusal::Transferring { to } => Refused::Unavailable {
+            because: format!("leadership is being handed over to {}", config.name_of(to)).into(),
+        },
         Refusal::TooManyUncommitted { .. } => Refused::Busy,
         Refusal::NotATarget { node } => {
-            Refused::Invalid { because: format!("{} cannot become the leader", config.name_of(node)) }
+            Refused::Invalid { because: format!("{} cannot become the leader", config.name_of(node)).into() }
         }
         Refusal::NotHeard { node: Some(node) } => {
-            Refused::Unavailable { because: format!("{} does not answer the leader", config.name_of(node)) }
+            Refused::Unavailable { because: format!("{} does not answer the leader", config.name_of(node)).into() }
         }
         Refusal::NotHeard { node: None } => {
-            Refused::Unavailable { because: "no other voter is reachable and up to date".to_owned() }
+            Refused::Unavailable { because: "no other voter is reachable and up to date".into() }
         }
-        Refusal::Stopped => Refused::Unavailable { because: "this node has stopped".to_owned() },
+        Refusal::Stopped => Refused::Unavailable { because: "this node has stopped".into() },
     }
 }
 
@@ -165,7 +165,7 @@ pub(crate) fn change_outcome(config: &Config, outcome: ChangeOutcome) -> Answer 
         }
         ChangeOutcome::Refused(refusal) => {
             let because = refusal.map_nodes(|id| config.name_of(id)).to_string();
-            Refused::Unchanged { problem: refusal.into(), because }
+            Refused::Unchanged { problem: refusal.into(), because: because.into() }
         }
         ChangeOutcome::Busy => Refused::Busy,
         ChangeOutcome::Unknown => Refused::Unknown,
@@ -208,7 +208,7 @@ mod tests {
         assert_eq!(not_leader(None), Refused::NotLeader { leader: None });
         assert_eq!(
             refused(&config(), Refusal::Transferring { to: NodeId(2) }),
-            Refused::Unavailable { because: "leadership is being handed over to node-2".to_owned() }
+            Refused::Unavailable { because: "leadership is being handed over to node-2".into() }
         );
     }
 

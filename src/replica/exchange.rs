@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftctl_kv::api::{ClientId, Request, Response};
+use raftctl_kv::api::{ClientId, Explanation, Request, Response};
 use raftctl_kv::codec::contacts::{Contact, ProgramReport, Slowness};
 use raftctl_kv::codec::{PeerMessage, Settings, WriteBatch};
 use raftctl_kv::state_machine::{ProgramAnswer, ProgramState};
@@ -84,7 +84,7 @@ pub enum Input {
         result: Result<Bytes, String>,
     },
     /// The answer to `SnapshotJob::Take`: durable, with size and digest.
-    SnapshotTaken(Result<TakenSnapshot, String>),
+    SnapshotTaken(Result<TakenSnapshot, Explanation>),
     /// The answer to `SnapshotJob::Fetch`: exactly the bytes asked for, or why there are none.
     ChunkFetched {
         id: FetchId,

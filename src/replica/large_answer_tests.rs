@@ -100,7 +100,7 @@ fn a_read_that_waits_too_long_behind_others_is_told_so() {
     let Some(Answer::Refused(Refused::Unavailable { because })) = world.answer(leader, last) else {
         panic!("a refusal was expected")
     };
-    assert!(because.starts_with("earlier reads"), "{because}");
+    assert!(because.text.starts_with("earlier reads"), "{because}");
 }
 
 #[test]

@@ -51,8 +51,6 @@ pub use snapshots::{SnapshotJob, TakenSnapshot};
 pub use state::{Image, LargeEntry, StateRoom};
 pub use step::Replica;
 
-pub use raftctl_kv::api::NO_PROGRAM;
-
 #[cfg(test)]
 mod catch_up_tests;
 #[cfg(test)]

@@ -66,7 +66,7 @@ fn requests_are_refused_until_every_member_understands_them_and_leases_go_on() {
     let leader = world.elect();
     let refused = ask(&mut world, leader, encoded(&grant(1, 1_000)));
     assert!(
-        matches!(&refused, Some(Answer::Refused(Refused::Unavailable { because })) if because.contains("ranges")),
+        matches!(&refused, Some(Answer::Refused(Refused::Unavailable { because })) if because.text.contains("ranges")),
         "{refused:?}"
     );
     let leased = |key: &str| {
@@ -212,7 +212,7 @@ fn users_exist_only_once_every_member_understands_them_and_then_hold_on_each() {
     for early in [encoded(&add()), by("root", &put(&["a"], 0), 1)] {
         let refused = ask(&mut world, leader, early);
         assert!(
-            matches!(&refused, Some(Answer::Refused(Refused::Unavailable { because })) if because.contains("passwords")),
+            matches!(&refused, Some(Answer::Refused(Refused::Unavailable { because })) if because.text.contains("passwords")),
             "{refused:?}"
         );
     }

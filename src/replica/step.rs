@@ -8,7 +8,7 @@ mod memory;
 mod questions;
 
 use bytes::Bytes;
-use raftctl_kv::api::{Administration, Answer, ClientId, Consistency, Refused, Request, RequestBody};
+use raftctl_kv::api::{Administration, Answer, ClientId, Consistency, Explanation, Refused, Request, RequestBody};
 use raftctl_kv::codec::entry::{decode_command, take_order};
 use raftctl_kv::codec::{DirectoryMeta, PeerMessage, RECORD_HEADER_BYTES, RecordHeader};
 use raftctl_kv::state_machine::Applied;
@@ -201,7 +201,7 @@ impl Replica {
         self.members.follow_settings(now, &mut self.core);
     }
 
-    fn take_failed_snapshot(&mut self, now: Time, because: String) {
+    fn take_failed_snapshot(&mut self, now: Time, because: Explanation) {
         self.snapshots.fail(now, because, &mut self.out);
         if let Some(checks) = &mut self.checks {
             checks.note_failed_snapshot();
@@ -330,7 +330,7 @@ impl Replica {
             | RequestBody::Declare(_)
             | RequestBody::Keep(_) => {
                 let because = "only the process of a node can do that".to_owned();
-                answers.refuse(client, id, Refused::Invalid { because });
+                answers.refuse(client, id, Refused::Invalid { because: because.into() });
             }
         }
     }
@@ -338,7 +338,7 @@ impl Replica {
     fn take_write(&mut self, client: ClientId, id: u64, mut command: Bytes) {
         let Replica { core, state, clients, members, program, out, .. } = self;
         let is_call = |command: &[u8]| decode_command(command).is_ok_and(|write| write.call().is_some());
-        let order = take_order(&mut command).map_err(|error| Refused::Invalid { because: error.to_string() });
+        let order = take_order(&mut command).map_err(|error| Refused::Invalid { because: error.to_string().into() });
         let checked = order.and_then(|order| {
             let known = clients.check_write(&command, core, state.machine(), members, program)?;
             order.map_or(Ok(()), |order| clients.check_order(client, &order)).map(|()| known)
@@ -379,7 +379,7 @@ impl Replica {
             | Administration::Sign(_)
             | Administration::Succeed => {
                 let because = "only the process of a node handles certificates".to_owned();
-                answers.refuse(client, request, Refused::Invalid { because });
+                answers.refuse(client, request, Refused::Invalid { because: because.into() });
             }
         }
     }

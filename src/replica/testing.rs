@@ -477,7 +477,7 @@ impl Node {
     fn work(&mut self, job: SnapshotJob, fails: bool) -> Input {
         let refusal = || "no space left on device".to_owned();
         match job {
-            SnapshotJob::Take { .. } if fails => Input::SnapshotTaken(Err(refusal())),
+            SnapshotJob::Take { .. } if fails => Input::SnapshotTaken(Err(refusal().into())),
             SnapshotJob::Take { mut meta, image } => {
                 let mut images = self.images.borrow_mut();
                 meta.digest = images.len() as u64 + 1;

@@ -116,7 +116,7 @@ fn a_stale_read_after_a_crash_never_lacks_what_the_node_had_shown_before() {
     let refused = world.answer(follower, alone);
     let is_told = |because: &str| because.contains("start the other nodes");
     assert!(
-        matches!(&refused, Some(Answer::Refused(Refused::Unavailable { because })) if is_told(because)),
+        matches!(&refused, Some(Answer::Refused(Refused::Unavailable { because })) if is_told(because.text.as_str())),
         "{refused:?}"
     );
     let waiting = world.get(follower, "k", Consistency::Stale, 0);

@@ -6,7 +6,7 @@
 use core::time::Duration;
 use std::sync::Arc;
 
-use raftctl_kv::api::{ChangeProblem, DialError, Unavailability};
+use raftctl_kv::api::{ChangeProblem, DialError, Explanation, Reason};
 use raftctl_kv::codec::client::request_bytes_max;
 
 /// Why a request has no answer.
@@ -35,13 +35,13 @@ pub enum ClientError {
     Compacted { oldest: u64 },
     /// The node did not understand the request, or the request makes no sense. Nothing was applied.
     #[error("{because}")]
-    Invalid { because: String },
+    Invalid { because: Explanation },
     /// The cluster knows this client, and its certificate does not allow this request. Nothing was applied.
     #[error("{because}")]
-    Forbidden { because: String },
+    Forbidden { because: Explanation },
     /// The requested change of members or settings was not made.
     #[error("{because}")]
-    Unchanged { problem: ChangeProblem, because: String },
+    Unchanged { problem: ChangeProblem, because: Explanation },
 }
 
 /// The last thing that happened to a request that has no answer.
@@ -70,7 +70,7 @@ pub enum Cause {
     #[error("{node} is not the leader, and the client only uses this node")]
     PinnedToFollower { node: String },
     #[error("{node} rejected the request for now: {because}")]
-    Refused { node: String, because: String },
+    Refused { node: String, because: Explanation },
     #[error("{node} is not a known member")]
     NoSuchNode { node: String },
     #[error("the cluster no longer has the response to this write")]
@@ -109,17 +109,21 @@ impl ClientError {
         matches!(self, ClientError::Unavailable(_) | ClientError::SessionExpired)
     }
 
-    /// Whether a write was refused because there is not enough memory for a state that grows.
-    pub fn lacks_memory(&self) -> bool {
-        self.unavailability() == Some(Unavailability::Memory)
-    }
-
-    /// Why the last node that was asked is unavailable; none if it has not said so.
-    pub fn unavailability(&self) -> Option<Unavailability> {
+    /// Why a node has refused a request that had no effect, as far as programs act on it.
+    pub fn reason(&self) -> Option<Reason> {
         match self {
-            ClientError::Unavailable(Cause::Refused { because, .. }) => Some(Unavailability::of_reason(because)),
+            ClientError::Unavailable(Cause::Refused { because, .. })
+            | ClientError::Invalid { because }
+            | ClientError::Forbidden { because }
+            | ClientError::Unchanged { because, .. } => because.reason,
+            ClientError::Denied(Cause::Unreachable { source, .. }) => source.reason(),
             _ => None,
         }
+    }
+
+    /// Whether a write was refused because there is not enough memory for a state that grows.
+    pub fn lacks_memory(&self) -> bool {
+        self.reason() == Some(Reason::Memory)
     }
 
     /// This error, changed for a write whose earlier attempt may have been applied.

@@ -85,7 +85,7 @@ impl<E: Environment> Router<E> {
             is_for_leader && !is_at_other && !pending.is_uncertain() && now.since(pending.submitted) >= wait_max
         };
         for id in self.slab.select(is_hopeless) {
-            let cause = Cause::Refused { node: status.name.clone(), because: because.clone() };
+            let cause = Cause::Refused { node: status.name.clone(), because: because.clone().into() };
             self.finish(id, Err(ClientError::Unavailable(cause)));
         }
     }

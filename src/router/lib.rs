@@ -35,8 +35,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use raftctl_kv::api::{
-    Answer, ChangeProblem, DialError, Hint, MemberStatus, NodeStatus, Refused, Request, RequestBody, Response,
-    Unavailability,
+    Answer, ChangeProblem, DialError, Hint, MemberStatus, NodeStatus, Reason, Refused, Request, RequestBody, Response,
 };
 use raftctl_kv::codec::client::STATUS_REQUEST_BIT;
 use raftctl_kv::state_machine::SessionId;
@@ -602,7 +601,7 @@ impl<E: Environment> Router<E> {
                 self.finish(id, Err(ClientError::Unavailable(Cause::Refused { node: name, because })));
             }
             // The client does not wait until users delete keys.
-            Refused::Unavailable { because } if Unavailability::of_reason(&because) == Unavailability::Memory => {
+            Refused::Unavailable { because } if because.is(Reason::Memory) => {
                 self.finish(id, Err(ClientError::Unavailable(Cause::Refused { node: name, because })));
             }
             Refused::Unavailable { because } => {
@@ -656,7 +655,7 @@ impl<E: Environment> Router<E> {
         }
         // A follower answers reads, too, when it can ask the leader.
         self.rest(node, now);
-        self.retry(id, Cause::Refused { node: name, because: "it reaches no leader".to_owned() });
+        self.retry(id, Cause::Refused { node: name, because: "it reaches no leader".into() });
     }
 
     /// Follows the hint of a refusal, but not to a member that this client just failed to reach: a hint is only a hint
@@ -723,7 +722,7 @@ impl<E: Environment> Router<E> {
         let Some(pending) = self.slab.find(id) else { return };
         let (Some(session), Some(numbered)) = (&mut self.session, pending.numbered) else {
             let because = "a node says that the session has expired, but this write has no session".to_owned();
-            return self.finish(id, Err(ClientError::Invalid { because }));
+            return self.finish(id, Err(ClientError::Invalid { because: because.into() }));
         };
         if session.id() == numbered.session {
             *session = session.next(self.environment.random());
@@ -1274,7 +1273,7 @@ mod tests {
     #[test]
     fn refused_writes_are_tried_again_and_writes_lost_with_the_leadership_are_not() {
         let mut world = World::led_by_n1();
-        for refused in [Refused::Busy, Refused::Unavailable { because: "handing over".to_owned() }] {
+        for refused in [Refused::Busy, Refused::Unavailable { because: "handing over".into() }] {
             world.write();
             world.refuse(refused);
             assert!(world.sent.is_empty(), "not at once");
@@ -1334,7 +1333,7 @@ mod tests {
         let deadline = world.now + Duration::from_secs(10);
         while world.now + Duration::from_millis(20) < deadline {
             if !world.sent.is_empty() {
-                world.refuse(Refused::Unavailable { because: "handing over".to_owned() });
+                world.refuse(Refused::Unavailable { because: "handing over".into() });
             }
             world.pass(5);
             world.status_requests.clear();
@@ -1398,7 +1397,7 @@ mod tests {
         world.router.dispatch(world.now);
         for node in 1..=3 {
             let address = format!("127.0.0.1:710{node}").parse().unwrap();
-            let error = DialError::RefusedCertificate { address, because: "expired".to_owned() };
+            let error = DialError::RefusedCertificate { address, because: "expired".into() };
             world.notify(node, world.generation(node), LinkChange::DialFailed(Arc::new(error)));
         }
         assert!(matches!(&world.done()[..], [(1, Err(ClientError::Denied(_)))]));
@@ -1499,7 +1498,7 @@ mod tests {
         world.pass(20);
         world.report_leader(2, 3);
         let (_, id, _) = world.sent_write();
-        world.respond(2, id, Answer::Refused(Refused::Invalid { because: "no longer".to_owned() }));
+        world.respond(2, id, Answer::Refused(Refused::Invalid { because: "no longer".into() }));
         let done = world.done();
         assert!(matches!(&done[..], [(token, Err(ClientError::Unknown(_)))] if *token == refused), "{done:?}");
         let next = world.write();
@@ -1593,7 +1592,7 @@ mod tests {
     fn a_new_authority_is_requested_again_only_if_the_leader_has_refused() {
         let mut world = World::led_by_n1();
         world.submit(RequestBody::Administer(Administration::Succeed), Duration::from_secs(10));
-        world.refuse(Refused::Unchanged { problem: ChangeProblem::NotNow, because: "a new leader".to_owned() });
+        world.refuse(Refused::Unchanged { problem: ChangeProblem::NotNow, because: "a new leader".into() });
         world.pass(10);
         assert_eq!(world.sent_to(), [1]);
         world.refuse(Refused::Unknown);

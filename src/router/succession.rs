@@ -40,7 +40,7 @@ impl<E: Environment> Router<E> {
         let is_write = matches!(pending.ask, RequestBody::Write(_) | RequestBody::Traced(_));
         let names_member = matches!(pending.aim, Aim::Node(_)) && pinned.is_none();
         if names_member || pending.is_change() && !is_write {
-            return self.finish(id, Err(ClientError::Unavailable(Cause::Refused { node, because })));
+            return self.finish(id, Err(ClientError::Unavailable(Cause::Refused { node, because: because.into() })));
         }
         pending.aim = pinned.unwrap_or(pending.aim);
         pending.forget_number();

@@ -21,6 +21,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::BytesMut;
+use raftctl_kv::api::Reason;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::disk::{Disk, DiskFile, RealDisk};
@@ -28,7 +29,6 @@ use crate::layout::SyncMode;
 use crate::packing::{Packer, Unpacker, packed_bytes_max};
 use crate::reader::{Damage, DamageKind};
 use crate::segment::{check_block, seal_block, u32_at, u64_at, u128_at};
-use raftctl_kv::api::DAMAGE_REASON;
 pub use raftctl_kv::codec::Loaded;
 use raftctl_kv::codec::entry::{
     ENTRY_VERSION_OF_MARKS, OfSnapshot, configure, decode_config_of_snapshot, encode_config_of_snapshot,
@@ -148,7 +148,10 @@ pub(crate) fn write_file(
 }
 
 fn damaged_state(cause: impl std::error::Error) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("{DAMAGE_REASON}: {cause}"))
+    io::Error::new(
+        io::ErrorKind::InvalidData,
+        Reason::Damage.because(format!("the state in memory is damaged: {cause}")),
+    )
 }
 
 /// Writes a backup that no node has taken, such as one of an earlier state. Its content is durable when this returns.

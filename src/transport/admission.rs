@@ -145,7 +145,7 @@ fn check_holder(shared: &Shared, facts: &CertificateFacts) -> Result<(), Refusal
         Subject::Node(_) => Ok(()),
         Subject::Client { .. } => match shared.client_rules().judge(facts) {
             Ok(_) => Ok(()),
-            Err(refusal) => Err(Refusal { client: Some(facts.holder_text()), ..Refusal::new(refusal.to_string()) }),
+            Err(refusal) => Err(Refusal { client: Some(facts.holder_text()), ..Refusal::new(refusal.closing_text()) }),
         },
     }
 }

@@ -6,7 +6,6 @@
 use std::fmt;
 use std::sync::Arc;
 
-use raftctl_kv::api::connections::COMPARE_CLOCKS;
 use raftctl_net::crypto_provider;
 use raftctl_raft::ClusterId;
 use rustls::client::danger::HandshakeSignatureValid;
@@ -17,7 +16,7 @@ use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, 
 
 use crate::company_verifier::CompanyVerifier;
 use crate::identity::{CertificateFacts, Identity, OtherCas, Subject, name_in};
-use crate::validity::with_readable_times;
+use crate::validity::{COMPARE_CLOCKS, explain_times};
 
 pub(crate) const SUPPORTED_KEYS: &str = "use RSA with 2048 to 4096 bits, ECDSA with P-256 or P-384, or Ed25519";
 
@@ -151,7 +150,7 @@ pub(crate) fn explain(error: &Error) -> String {
     ];
     match remedy.into_iter().find(|(name, _)| debug.contains(name)) {
         Some((_, remedy)) => remedy.to_owned(),
-        None => with_readable_times(&text),
+        None => explain_times(&text, true).text,
     }
 }
 

@@ -3,6 +3,7 @@
 use core::fmt;
 
 use quinn::{ApplicationClose, Connection, ConnectionError, VarInt};
+use raftctl_kv::api::{Explanation, Reason};
 
 use crate::validity;
 
@@ -116,16 +117,19 @@ impl fmt::Display for EndReason<'_> {
 }
 
 /// The TLS alert with which the other side refused the handshake; none when it ended for another reason.
-pub(crate) fn alert(error: &ConnectionError) -> Option<&'static str> {
+pub(crate) fn alert(error: &ConnectionError) -> Option<Explanation> {
     let ConnectionError::ConnectionClosed(close) = error else {
         return None;
     };
     let code = u64::from(close.error_code);
-    (0x100..0x200).contains(&code).then(|| match code - 0x100 {
+    let text = match code.checked_sub(0x100).filter(|alert| *alert < 0x100)? {
         42 => "bad certificate",
         43 => "unsupported certificate",
         44 => "certificate revoked",
-        45 => "certificate expired, or not valid yet, by its clock; compare the clocks of both machines",
+        45 => {
+            let text = format!("certificate expired, or not valid yet, by its clock; {}", validity::COMPARE_CLOCKS);
+            return Some(Reason::Clocks.because(text));
+        }
         46 => "certificate unknown",
         48 => "certificate from an unknown CA",
         49 => "access denied",
@@ -134,19 +138,25 @@ pub(crate) fn alert(error: &ConnectionError) -> Option<&'static str> {
         116 => "a certificate is required",
         120 => "no common application protocol",
         _ => "the handshake failed",
-    })
+    };
+    Some(text.into())
 }
 
 /// Why this side refused the other's certificate during the handshake; none when it ended for another reason.
-pub(crate) fn distrust(error: &ConnectionError) -> Option<String> {
+pub(crate) fn distrust(error: &ConnectionError) -> Option<Explanation> {
+    rustls_error(error).map(|reason| validity::explain_times(reason, true))
+}
+
+/// The same in the words of rustls.
+pub(crate) fn rustls_error(error: &ConnectionError) -> Option<&str> {
     let ConnectionError::TransportError(error) = error else {
         return None;
     };
-    (0x100..0x200).contains(&u64::from(error.code)).then(|| validity::with_readable_times(&error.reason))
+    (0x100..0x200).contains(&u64::from(error.code)).then_some(&error.reason)
 }
 
 /// Whether the certificate at the other end is valid, but belongs to another node than the one that was dialled.
 pub(crate) fn names_another(error: &ConnectionError) -> bool {
     // After a trip through QUIC this text is all that is left of the rustls error. A test checks it.
-    distrust(error).is_some_and(|because| because.contains("not valid for name"))
+    rustls_error(error).is_some_and(|because| because.contains("not valid for name"))
 }

@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use bytes::BytesMut;
 use quinn::{Connection, ConnectionError};
-use raftctl_kv::api::connections::is_about_time;
+use raftctl_kv::api::Explanation;
 use raftctl_kv::codec::contacts::Contact;
 use raftctl_kv::codec::frame::{ConnectionKind, append_frame};
 use raftctl_net::host_names::addresses_of;
@@ -337,7 +337,7 @@ enum DialFailure {
     Refused { address: SocketAddr, because: String },
     /// This node does not accept the certificate of the node there.
     #[error("at {address}: invalid certificate: {because}")]
-    Untrusted { address: SocketAddr, because: String },
+    Untrusted { address: SocketAddr, because: Explanation },
     #[error("at {address}: this node was removed from the cluster")]
     Removed { address: SocketAddr },
 }
@@ -345,7 +345,7 @@ enum DialFailure {
 impl DialFailure {
     fn distrust(&self) -> Option<Distrust> {
         let DialFailure::Untrusted { because, .. } = self else { return None };
-        Some(if is_about_time(because) { Distrust::Time } else { Distrust::Authority })
+        Some(if because.is_about_time() { Distrust::Time } else { Distrust::Authority })
     }
 }
 

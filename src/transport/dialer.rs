@@ -12,7 +12,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use futures_util::FutureExt as _;
 use quinn::ConnectionError;
-use raftctl_kv::api::DialError;
+use raftctl_kv::api::{DialError, Reason};
+use raftctl_kv::codec::previous_release::explanation_of_close;
 use raftctl_net::host_names::addresses_of;
 use raftctl_raft::{ClusterId, NodeId};
 use tokio::net::TcpStream;
@@ -371,7 +372,7 @@ impl Attempt<'_> {
                 "its cluster has been replaced by {}, as the file `{SUCCESSOR_FILE}` of this identity records",
                 self.own.identity.serving_cluster()
             );
-            return Err(DialError::Untrusted { address: self.address, because });
+            return Err(DialError::Untrusted { address: self.address, because: because.into() });
         }
         let is_own = facts.as_ref().is_some_and(|facts| self.is_own(facts));
         let greeted = match facts.map(|facts| facts.name) {
@@ -412,33 +413,28 @@ fn handshake_error(address: SocketAddr, error: ConnectionError) -> DialError {
 
 fn dial_error(address: SocketAddr, error: ConnectionError) -> DialError {
     if let Some(alert) = alert(&error) {
-        return DialError::RefusedCertificate { address, because: alert.to_owned() };
+        return DialError::RefusedCertificate { address, because: alert };
     }
     if let Some(because) = distrust(&error) {
         return match names_another(&error) {
-            true => DialError::WrongNode { address, because },
+            true => DialError::WrongNode { address, because: because.text },
             false => DialError::Untrusted { address, because },
         };
     }
     match &error {
         ConnectionError::ApplicationClosed(close) => {
             let because = match says_removed(&error) {
-                true => EndReason(&error).to_string(),
-                false => String::from_utf8_lossy(&close.reason).into_owned(),
+                true => Reason::Removed.because(EndReason(&error).to_string()),
+                false => explanation_of_close(String::from_utf8_lossy(&close.reason).into_owned()),
             };
             match is_code(close, CloseCode::Refused) || says_removed(&error) {
                 true => DialError::RefusedCertificate { address, because },
-                false => DialError::Refused { address, because },
+                false => DialError::Refused { address, because: because.text },
             }
         }
         error if says_busy(error) => DialError::Refused { address, because: EndReason(error).to_string() },
         error => DialError::Lost { address, source: lost(error) },
     }
-}
-
-/// Whether the certificate was refused because the cluster has removed its node.
-pub fn is_refused_as_removed(error: &DialError) -> bool {
-    matches!(error, DialError::RefusedCertificate { because, .. } if because == crate::close::OWN_REMOVAL)
 }
 
 #[cfg(test)]

@@ -11,8 +11,7 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use quinn::{Connection, ConnectionError, SendStream};
-use raftctl_kv::api::DialError;
-use raftctl_kv::api::connections::is_about_time;
+use raftctl_kv::api::{DialError, Explanation};
 use raftctl_kv::codec::frame::append_frame;
 use raftctl_raft::ClusterId;
 use rustls::client::WebPkiServerVerifier;
@@ -120,7 +119,7 @@ pub enum JoinError {
     Nobody { address: SocketAddr },
     /// The server has not proved that it belongs to the cluster that the token names. No request was sent.
     #[error("{}", unproved(*address, because))]
-    WrongAuthority { address: SocketAddr, because: String },
+    WrongAuthority { address: SocketAddr, because: Explanation },
     /// The node did not accept the request. Nothing has changed.
     #[error("{address} rejected the connection: {because}")]
     Refused { address: SocketAddr, because: String },
@@ -138,12 +137,12 @@ impl JoinError {
     /// The certificate at the other end is valid except for its time: one of the two clocks is wrong, or the
     /// certificate has expired.
     pub fn is_about_time(&self) -> bool {
-        matches!(self, JoinError::WrongAuthority { because, .. } if is_about_time(because))
+        matches!(self, JoinError::WrongAuthority { because, .. } if because.is_about_time())
     }
 }
 
-fn unproved(address: SocketAddr, because: &str) -> String {
-    match is_about_time(because) {
+fn unproved(address: SocketAddr, because: &Explanation) -> String {
+    match because.is_about_time() {
         true => format!("the certificate of {address} is {because}"),
         false => format!("{address} does not belong to the cluster of this token: {because}"),
     }
@@ -214,7 +213,8 @@ async fn send_over(
     deadline: Instant,
 ) -> Result<JoinAnswer, JoinError> {
     let address = connection.remote_address();
-    let cluster = node_of(connection).map_err(|because| JoinError::WrongAuthority { address, because })?.cluster;
+    let cluster =
+        node_of(connection).map_err(|because| JoinError::WrongAuthority { address, because: because.into() })?.cluster;
     let request = build_request(cluster);
     let answered = async {
         let (mut send, receive) = connection.open_bi().await.ok()?;

@@ -111,7 +111,6 @@ pub use client_connection::ClientConnection;
 pub use client_verifier::{Callers, ReportRefusal};
 pub use contacts::ContactsByNode;
 pub use dialer::Dialer;
-pub use dialer::is_refused_as_removed;
 pub use endpoint::{SOCKET_BUFFER_BYTES, server_provider, tls_of_client, tls_of_server};
 pub use identity::Identity;
 pub use limits::Limits;
@@ -522,7 +521,7 @@ impl Transport {
         }
         *self.shared.client_rules.lock().expect("no holder of this lock panics") = Arc::clone(&rules);
         self.close_clients(|facts| match facts.name.subject {
-            Subject::Client { .. } => rules.judge(facts).err().map(|refusal| refusal.to_string()),
+            Subject::Client { .. } => rules.judge(facts).err().map(|refusal| refusal.closing_text()),
             Subject::Node(_) | Subject::Authority => None,
         });
         result

@@ -26,7 +26,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::carrier::Carrier;
 use crate::close::{
-    CLOSE_REASON_WAIT, CloseCode, EndReason, REMOVED, REPLACED, alert, close, distrust, is_code, says_removed,
+    CLOSE_REASON_WAIT, CloseCode, EndReason, REMOVED, REPLACED, alert, close, is_code, rustls_error, says_removed,
 };
 use crate::connector::PeerConnector;
 use crate::endpoint::chain_of;
@@ -37,6 +37,7 @@ use crate::probe;
 use crate::shared::Shared;
 use crate::stream::{StreamReader, StreamWriter};
 use crate::trust::Trust;
+use crate::validity::explain_times;
 use crate::{PeerAddress, TransportEvent};
 
 /// Reason for closing a connection after the other side has ended only a stream.
@@ -630,7 +631,7 @@ async fn deliver(shared: &Shared, slot: &PeerSlot, frame: Bytes, bulk: bool) -> 
 /// Why a handshake of a node or client that dialled this one has failed, if that is worth reporting: only refused
 /// certificates are.
 pub(crate) fn handshake_refusal(error: &ConnectionError) -> Option<String> {
-    match (distrust(error), alert(error)) {
+    match (rustls_error(error).map(|reason| explain_times(reason, false)), alert(error)) {
         (Some(because), _) => Some(format!("its certificate is not acceptable: {because}")),
         (None, Some(alert)) => Some(format!("it refused this node's certificate: {alert}")),
         (None, None) => None,

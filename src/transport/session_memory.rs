@@ -8,7 +8,7 @@ use core::sync::atomic::{AtomicBool, Ordering};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use raftctl_kv::api::{Answer, MEMORY_REASON, Refused, Request, Response};
+use raftctl_kv::api::{Answer, Refused, Request, Response};
 use raftctl_kv::codec::client::command_bytes;
 use raftctl_memory::{INCLUDED_BYTES, PAUSE_MAX, Purpose, SMALL_BYTES, Shortage};
 use tokio::time::Instant;
@@ -143,7 +143,7 @@ impl SessionMemory {
 fn refusal(shortage: Shortage) -> Refused {
     match shortage {
         Shortage::Busy => Refused::Busy,
-        Shortage::TooLarge { .. } => Refused::Unavailable { because: format!("{MEMORY_REASON}{shortage}") },
+        Shortage::TooLarge { .. } => Refused::without_memory(shortage),
     }
 }
 

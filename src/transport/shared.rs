@@ -100,7 +100,6 @@ impl Shared {
 
     /// Reports a refused connection, unless the same refusal was reported a short while ago.
     pub(crate) async fn report_refusal(&self, peer: Option<NodeId>, address: SocketAddr, because: String) {
-        let because = crate::validity::without_present_time(&because);
         let new = {
             let mut refusals = self.refusals.lock().expect("no holder of this lock panics");
             refusals.is_new(peer, address.ip(), &because, Instant::now())

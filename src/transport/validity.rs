@@ -2,49 +2,36 @@
 
 use core::time::Duration;
 
-use raftctl_kv::api::connections::{COMPARE_CLOCKS, EXPIRED};
+use raftctl_kv::api::{Explanation, Reason};
 
-/// The reason for which rustls refused a certificate, with readable times.
-pub(crate) fn with_readable_times(reason: &str) -> String {
+pub(crate) const COMPARE_CLOCKS: &str = "compare the clocks of both machines";
+
+/// The reason for which rustls refused a certificate, with readable times. Without the present time, a log can tell that
+/// it repeats.
+pub(crate) fn explain_times(reason: &str, has_present_time: bool) -> Explanation {
     let time = |before: &str| {
         let digits = reason.split_once(before)?.1.split(|c: char| !c.is_ascii_digit()).next()?;
         jiff::Timestamp::from_second(digits.parse().ok()?).ok()
     };
-    let Some(now) = time("verification time ") else { return reason.to_owned() };
-    let apart = |one: jiff::Timestamp, other: jiff::Timestamp| {
-        let seconds = (one.as_second() - other.as_second()).unsigned_abs();
-        humantime::format_duration(Duration::from_secs(seconds)).to_string()
+    let Some(now) = time("verification time ") else { return reason.into() };
+    let clock = |conjunction: &str, limit: jiff::Timestamp, direction: &str| {
+        let apart = humantime::format_duration(Duration::from_secs(now.as_second().abs_diff(limit.as_second())));
+        has_present_time
+            .then(|| format!(", {conjunction} the local clock says {now}, {apart} {direction}"))
+            .unwrap_or_default()
     };
     if let Some(begins) = time("not valid before ") {
-        let early = apart(begins, now);
-        return format!(
-            "not valid yet: it is valid from {begins}, but the local clock says {now}, {early} earlier; {COMPARE_CLOCKS}"
-        );
+        let clock = clock("but", begins, "earlier");
+        return Reason::Clocks.because(format!("not valid yet: it is valid from {begins}{clock}; {COMPARE_CLOCKS}"));
     }
-    match time("not valid after ") {
-        Some(ended) => {
-            let late = apart(now, ended);
-            format!(
-                "{EXPIRED}it was valid until {ended}, and the local clock says {now}, {late} later; renew it, or {COMPARE_CLOCKS}"
-            )
-        }
-        None => reason.to_owned(),
-    }
-}
-
-/// A reason without the present time, so that a log can tell that it repeats.
-pub(crate) fn without_present_time(reason: &str) -> String {
-    let reason = with_readable_times(reason);
-    let parts = [", and the local clock says ", ", but the local clock says "].into_iter().find_map(|clock| {
-        let (before, rest) = reason.split_once(clock)?;
-        Some(format!("{before}; {}", rest.split_once("; ")?.1))
-    });
-    parts.unwrap_or(reason)
+    let Some(ended) = time("not valid after ") else { return reason.into() };
+    let clock = clock("and", ended, "later");
+    Reason::Expired.because(format!("expired: it was valid until {ended}{clock}; renew it, or {COMPARE_CLOCKS}"))
 }
 
 #[cfg(test)]
 mod tests {
-    use raftctl_kv::api::connections::is_about_time;
+    use raftctl_kv::api::Reason;
     use rustls::pki_types::UnixTime;
     use rustls::{CertificateError, Error};
 
@@ -53,22 +40,19 @@ mod tests {
     #[test]
     fn errors_about_expired_and_early_certificates_name_both_clocks_and_others_are_unchanged() {
         let at = |seconds| UnixTime::since_unix_epoch(Duration::from_secs(seconds));
-        let words = |error| with_readable_times(&Error::InvalidCertificate(error).to_string());
-        let (time, not_before) = (at(1_000_000_000), at(1_000_000_600));
-        let early = words(CertificateError::NotValidYetContext { time, not_before });
+        let explain = |error: &CertificateError, has_present_time| {
+            explain_times(&Error::InvalidCertificate(error.clone()).to_string(), has_present_time)
+        };
+        let early = CertificateError::NotValidYetContext { time: at(1_000_000_000), not_before: at(1_000_000_600) };
         let expected = "not valid yet: it is valid from 2001-09-09T01:56:40Z, but the local clock says 2001-09-09T01:46:40Z, 10m earlier";
-        assert!(early.starts_with(expected) && is_about_time(&early), "{early}");
-        let (time, not_after) = (at(1_000_000_000), at(999_996_400));
-        let late = words(CertificateError::ExpiredContext { time, not_after });
-        assert!(
-            late.starts_with("expired: it was valid until 2001-09-09T00:46:40Z") && late.contains(", 1h later"),
-            "{late}"
-        );
-        assert!(late.starts_with(EXPIRED) && !early.starts_with(EXPIRED));
-        let later = words(CertificateError::ExpiredContext { time: at(1_000_000_001), not_after });
-        assert_eq!(without_present_time(&later), without_present_time(&late));
-        assert!(!without_present_time(&early).contains("01:46:40"));
-        let other = words(CertificateError::UnknownIssuer);
-        assert!(other.contains("UnknownIssuer") && !is_about_time(&other), "{other}");
+        assert!(explain(&early, true).text.starts_with(expected) && explain(&early, true).is(Reason::Clocks));
+        assert!(!explain(&early, false).text.contains("01:46:40"));
+        let expired = |seconds| CertificateError::ExpiredContext { time: at(seconds), not_after: at(999_996_400) };
+        let late = explain(&expired(1_000_000_000), true);
+        assert!(late.text.starts_with("expired: it was valid until 2001-09-09T00:46:40Z"), "{late}");
+        assert!(late.text.contains(", 1h later") && late.is(Reason::Expired), "{late}");
+        assert_eq!(explain(&expired(1_000_000_001), false), explain(&expired(1_000_000_000), false));
+        let other = explain(&CertificateError::UnknownIssuer, true);
+        assert!(other.text.contains("UnknownIssuer") && !other.is_about_time(), "{other}");
     }
 }

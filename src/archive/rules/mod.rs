@@ -17,6 +17,7 @@ mod tests;
 mod times;
 mod verification;
 
+use raftctl_diagnostic::advice::Advice;
 use raftctl_transport::identity::Position;
 use serde::{Deserialize, Serialize};
 
@@ -32,7 +33,7 @@ const COMPARED_MAX: usize = 128;
 pub enum ArchiveError {
     /// The store or a local file cannot be used now. This says nothing about the archive.
     #[error("{cause}")]
-    Unavailable { cause: String, fix: String },
+    Unavailable { cause: String, fix: Advice },
     /// The transfer of an object continues in the background. The same request gets its result later.
     #[error("a transfer is under way")]
     Pending,
@@ -204,8 +205,8 @@ impl Head {
 }
 
 impl ArchiveError {
-    pub fn unavailable(cause: impl ToString, fix: &str) -> ArchiveError {
-        ArchiveError::Unavailable { cause: cause.to_string(), fix: fix.to_owned() }
+    pub fn unavailable(cause: impl ToString, fix: impl Into<Advice>) -> ArchiveError {
+        ArchiveError::Unavailable { cause: cause.to_string(), fix: fix.into() }
     }
 
     /// The object that cannot be used.
@@ -228,9 +229,9 @@ impl ArchiveError {
     }
 
     /// The next step for a user.
-    pub fn fix(&self) -> &str {
-        match self {
-            Self::Unavailable { fix, .. } => fix,
+    pub fn fix(&self) -> Advice {
+        let text = match self {
+            Self::Unavailable { fix, .. } => return fix.clone(),
             Self::WrongKey(..) => {
                 "use the key of this archive; to replace it, name the new key in `backup.key_file`, and the old one in \
                  `backup.old_key_file`"
@@ -247,6 +248,7 @@ impl ArchiveError {
             }
             Self::NoHistory(_) => "omit --history; if the archive has several forks, the error lists them",
             _ => "check the store, or use another backup",
-        }
+        };
+        text.into()
     }
 }

@@ -10,7 +10,7 @@ use raftctl_cluster::process;
 use raftctl_cluster::replacing::evidence::OldNodes;
 use raftctl_cluster::start::{self, StartError};
 use raftctl_cluster::steps::Description;
-use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::advice::{raftctl, shell};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_recovery::replacer::{Replacer, read_handover};
 
@@ -67,7 +67,8 @@ pub fn check_restart(nodes: &[LocalNode]) -> Result<(), Failure> {
             Failure::new(Code::RunByService, format!("{node} cannot be restarted from here"))
                 .cause(format!("it is run by the service manager, as {service}"))
                 .fix((
-                    format!("systemctl restart {service}; wait for `"),
+                    shell(format!("systemctl restart {service}")),
+                    "; wait for `",
                     raftctl("status").with("--wait healthy"),
                     "` before the next one",
                 ))

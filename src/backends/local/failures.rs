@@ -15,7 +15,7 @@ use raftctl_cluster::place;
 use raftctl_cluster::ports::PortError;
 use raftctl_cluster::quoting::{quoted, quoted_path};
 use raftctl_cluster::steps::Description;
-use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl, same_command};
+use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl, same_command, shell};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, EtcdAddress, NodeFile};
 use raftctl_transport::identity::IdentityError;
@@ -135,12 +135,12 @@ pub fn obstacle_advice(found: &[(LocalNode, Obstacle)]) -> Advice {
                 .filter(|(_, why)| matches!(why, Obstacle::Identity(IdentityError::Mode { .. })))
                 .map(|(node, _)| quoted_path(&layout::identity_dir(&node.directory)))
                 .collect();
-            format!("chmod -R go= {}", places.join(" ")).into()
+            shell(format!("chmod -R go= {}", places.join(" ")))
         }
         Obstacle::Mixed { node: found, cluster, .. } => mixed_advice(node, found, cluster),
-        Obstacle::Identity(IdentityError::Owner { .. }) => owner_advice(&node.directory).into(),
+        Obstacle::Identity(IdentityError::Owner { .. }) => owner_advice(&node.directory),
         Obstacle::Identity(IdentityError::Read { source, .. }) if source.kind() == ErrorKind::PermissionDenied => {
-            owner_advice(&node.directory).into()
+            owner_advice(&node.directory)
         }
         _ => {
             let place = quoted_path(&node.directory);
@@ -161,23 +161,25 @@ fn mixed_advice(node: &LocalNode, found: &str, cluster: &str) -> Advice {
     let original = own.with_file_name(cluster);
     match original.exists() {
         true => copy_advice(cluster),
-        false => {
-            format!("restore the cluster's original name: mv {} {}", quoted_path(own), quoted_path(&original)).into()
-        }
+        false => (
+            "restore the cluster's original name: ",
+            shell(format!("mv {} {}", quoted_path(own), quoted_path(&original))),
+        )
+            .into(),
     }
 }
 
 /// The command that gives all files of a node to the owner of its directory.
-fn owner_advice(directory: &Path) -> String {
+fn owner_advice(directory: &Path) -> Advice {
     let place = quoted_path(directory);
-    format!("restore the owner of its files: sudo chown -R --reference={place} {place}")
+    ("restore the owner of its files: ", shell(format!("sudo chown -R --reference={place} {place}"))).into()
 }
 
 /// Advice to repeat this command as another user. `sudo` drops the variable that names the state directory.
 pub fn as_user(user: &str) -> Advice {
     let home = std::env::var("RAFTCTL_HOME").ok().filter(|home| !home.is_empty());
     let home = home.map_or_else(String::new, |home| format!("env RAFTCTL_HOME={} ", quoted(&home)));
-    (format!("run the same command as the owner: sudo -u '{user}' {home}"), same_command()).into()
+    ("run the same command as the owner: ", shell((format!("sudo -u '{user}' {home}"), same_command()))).into()
 }
 
 /// Advice for a user who cannot read a directory, or a file in it.
@@ -185,7 +187,7 @@ pub fn access_advice(place: &Path, file: &Path) -> Advice {
     let user = rustix::process::geteuid().as_raw();
     let owner = |path: &Path| std::fs::symlink_metadata(path).map(|facts| facts.uid()).ok();
     match owner(place).filter(|owner| *owner != user) {
-        None if owner(file).is_some_and(|owner| owner != user) => owner_advice(place).into(),
+        None if owner(file).is_some_and(|owner| owner != user) => owner_advice(place),
         Some(owner) => as_user(&check::user_name(owner)),
         None => format!("check its permissions and its disk: ls -la {}", quoted_path(place)).into(),
     }
@@ -194,7 +196,7 @@ pub fn access_advice(place: &Path, file: &Path) -> Advice {
 /// Commands that replace a lost node by a new one with the same name. They rename what is left of the old directory.
 pub fn replacement_advice(node: &LostNode) -> Advice {
     match replacing_command(node) {
-        Some(command) if node.loss.may_leave_data_intact() => (set_aside(&node.directory), "; ", command).into(),
+        Some(command) if node.loss.may_leave_data_intact() => shell((set_aside(&node.directory), "; ", command)),
         Some(command) => command.into(),
         None => replacement_by_hand(node),
     }
@@ -215,7 +217,7 @@ fn set_aside(directory: &Path) -> String {
 pub fn outdated_advice(node: &LocalNode) -> Advice {
     let LocalNode { name, directory } = node;
     let replace: Advice = match replacing_command(&LostNode::with_damaged_data(node)) {
-        Some(command) => (set_aside(directory), "; ", command).into(),
+        Some(command) => shell((set_aside(directory), "; ", command)),
         None => {
             let invite = raftctl("token create").with("--replace").with(name);
             ("move its data aside, and run `", invite, "`, then `", raftctl("join"), "` with its former options").into()
@@ -264,7 +266,7 @@ fn replacement_by_hand(node: &LostNode) -> Advice {
         None => raftctl("cluster start").with(name).into(),
     };
     // The token comes first, because the old directory may be all that knows the addresses of the other members.
-    (("token=$(", invite, ") && "), rename, ("echo \"$token\" | ", join, " && ", start)).into()
+    shell((("token=$(", invite, ") && "), rename, ("echo \"$token\" | ", join, " && ", start)))
 }
 
 /// Where the node served the etcd API. If its own file is lost, the logs of the other nodes know.

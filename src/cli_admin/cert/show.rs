@@ -109,7 +109,7 @@ struct CertificateView {
     fix: Option<String>,
     /// How a node advises to replace it.
     #[serde(skip)]
-    advice: Option<String>,
+    advice: Option<Advice>,
 }
 
 /// Names of clients.
@@ -159,7 +159,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
     };
     let mut causes: Vec<String> = shown.iter().filter(ends).map(|one| format!("{} {}", one.role, one.name)).collect();
     let client = shown.iter().filter(ends).find(|one| is_of_client(one));
-    let advised = shown.iter().filter(ends).find_map(|one| one.advice.as_deref());
+    let advised = shown.iter().filter(ends).find_map(|one| one.advice.as_ref());
     let (expires, fix): (_, Advice) = match client.filter(|_| advised.is_none()) {
         Some(one) if [CLIENT_CA, EXTERNAL].contains(&one.role) => {
             ("expires", "get a new one from your company's CA; a CA belongs in `client_ca`".into())
@@ -171,10 +171,9 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
             ("expires", remote::new_certificate(&issue_options(one.role, &one.name, &one.prefixes, one.backups)))
         }
         None if causes.is_empty() => ("may expire", (raftctl("status"), " shows why a node does not answer").into()),
-        None => (
-            "expires",
-            advised.map_or_else(|| (raftctl("cert rotate"), "; add --ca for the CA").into(), Advice::of_node),
-        ),
+        None => {
+            ("expires", advised.map_or_else(|| (raftctl("cert rotate"), "; add --ca for the CA").into(), Advice::from))
+        }
     };
     let unknown = shown.iter().filter(|one| is_check && one.expires.is_none());
     causes.extend(unknown.map(|one| format!("{} does not answer", one.name)));
@@ -260,7 +259,7 @@ fn add_expiry(context: &Context, shown: &mut Vec<CertificateView>, expiry: &Expi
     }
     for row in shown.iter_mut().filter(|row| is_same(row)) {
         row.in_use = Some(expiry.used_s.is_some());
-        row.fix = expiry.is_problem(now_s).then(|| context.printer.worded(Advice::of_node(&expiry.fix)));
+        row.fix = expiry.is_problem(now_s).then(|| context.printer.worded(&expiry.fix));
         // One command renews all nodes, and the advice for a client depends on its other certificates.
         let is_of_ca = ![ExpiryKind::Node, ExpiryKind::Client].contains(&expiry.kind);
         row.advice = (is_of_ca || row.fix.is_some()).then(|| expiry.fix.clone());

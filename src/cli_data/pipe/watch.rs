@@ -118,6 +118,6 @@ impl Watch {
 fn revision_of(reply: &Reply) -> Result<Index, ClientError> {
     match reply.answer {
         Answer::Value { at, .. } | Answer::Items { at, .. } => Ok(at),
-        _ => Err(ClientError::Invalid { because: "a read got an unexpected response".to_owned() }),
+        _ => Err(ClientError::Invalid { because: "a read got an unexpected response".into() }),
     }
 }

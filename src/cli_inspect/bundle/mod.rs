@@ -36,7 +36,9 @@ use raftctl_inspect::bundle::{FileEntry, INSPECTION_FILE, MANIFEST_FILE, Manifes
 use raftctl_inspect::identify::identify;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::redact::{RedactError, redact_log};
-use raftctl_observe::{LogLine, old_log_file};
+use raftctl_kv::codec::previous_release;
+use raftctl_observe::{LogLine, PROGRAM_MARK, old_log_file};
+use raftctl_raft::event;
 use raftctl_storage::archive::{BUNDLE_ROOT, MEMBERS_MAX};
 use raftctl_storage::disk::{DiskFile, read_past_errors};
 use raftctl_storage::ustar::Writer;
@@ -62,9 +64,6 @@ const REDACTED_NOTE: &str = "values were removed from this log and snapshots wer
 
 /// Endings of compressed files.
 const COMPRESSED_ENDINGS: [&str; 9] = [".gz", ".tgz", ".bz2", ".tbz2", ".xz", ".txz", ".zst", ".zip", ".7z"];
-
-/// Parts of the sentences with which nodes quote the user's program in their logs and events.
-const QUOTING: [&str; 2] = ["the program", " is skipped on all nodes"];
 
 /// The codes of the problems whose messages may quote the user's program.
 const PROGRAM_CODES: RangeInclusive<Code> = Code::MachineProblem..=Code::SlowLeader;
@@ -402,7 +401,12 @@ fn without_program_output(node: &str, part: Part, left_out: &mut Vec<String>) ->
 /// Whether a line may quote text or answers of the user's program. A log also has lines that no node has formatted: the
 /// output of a program that is compiled into the node.
 fn may_quote_program(line: &str, is_log: bool) -> bool {
-    is_log && LogLine::parse(line).is_none() || QUOTING.iter().any(|phrase| line.contains(phrase))
+    let is_marked = match is_log {
+        true => LogLine::parse(line).is_none() || line.contains(PROGRAM_MARK),
+        false => serde_json::from_str::<Value>(line)
+            .map_or(true, |record| record["what"].as_str().is_some_and(event::may_quote_program)),
+    };
+    is_marked || previous_release::QUOTING.iter().any(|phrase| line.contains(phrase))
 }
 
 /// The files of a node that a bundle always includes. Data of clients is in them only if the user's program has printed

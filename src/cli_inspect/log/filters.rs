@@ -5,7 +5,7 @@ use std::os::unix::ffi::OsStringExt as _;
 
 use clap::ValueEnum;
 use raftctl_cli_shared::Context;
-use raftctl_cli_shared::base::arguments::{Range, range, span_end, span_until};
+use raftctl_cli_shared::base::arguments::{InvalidValue, Range, range, span_end, span_until};
 use raftctl_inspect::filter::Filter;
 use raftctl_kv::codec::Kind;
 use raftctl_kv::codec::settings::parse_size;
@@ -106,17 +106,17 @@ fn session(text: &str) -> Result<String, String> {
 }
 
 /// A range of sizes with units, including both ends; either may be missing.
-fn size_range(text: &str) -> Result<Range, String> {
+fn size_range(text: &str) -> Result<Range, InvalidValue> {
     let size = |text: &str, absent: u64| match text {
         "" => Ok(absent),
-        _ => parse_size(text).map_err(|error| error.to_string()),
+        _ => parse_size(text),
     };
     let (first, last) = text.split_once("..").unwrap_or((text, text));
     let range = Range { first: size(first, 0)?, last: size(last, u64::MAX)? };
     match (text.is_empty(), range.first <= range.last) {
-        (true, _) => Err("use A..B, A.., ..B or A with units, such as 1KiB..64KiB".to_owned()),
+        (true, _) => Err("use A..B, A.., ..B or A with units, such as 1KiB..64KiB".into()),
         (false, true) => Ok(range),
-        (false, false) => Err(format!("{first} is greater than {last}")),
+        (false, false) => Err(format!("{first} is greater than {last}").into()),
     }
 }
 
@@ -137,10 +137,10 @@ mod tests {
 
     #[test]
     fn sizes_have_units_and_both_ends_count() {
-        assert_eq!(size_range("1KiB..2KiB"), Ok(Range { first: 1024, last: 2048 }));
-        assert_eq!(size_range("1MiB.."), Ok(Range { first: 1 << 20, last: u64::MAX }));
-        assert_eq!(size_range("..100B"), Ok(Range { first: 0, last: 100 }));
-        assert_eq!(size_range("100B"), Ok(Range { first: 100, last: 100 }));
+        assert_eq!(size_range("1KiB..2KiB").unwrap(), Range { first: 1024, last: 2048 });
+        assert_eq!(size_range("1MiB..").unwrap(), Range { first: 1 << 20, last: u64::MAX });
+        assert_eq!(size_range("..100B").unwrap(), Range { first: 0, last: 100 });
+        assert_eq!(size_range("100B").unwrap(), Range { first: 100, last: 100 });
         for wrong in ["", "100", "2KiB..1KiB", "a..b"] {
             assert!(size_range(wrong).is_err(), "{wrong:?} was taken for a range of sizes");
         }

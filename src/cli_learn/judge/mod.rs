@@ -23,6 +23,7 @@ use raftctl_cli_shared::processes::child_process::{become_command, limit_open_fi
 use raftctl_cli_shared::processes::interrupt::Interrupt;
 use raftctl_cli_shared::terminal::output::{Cell, Table, object, printable};
 use raftctl_cluster::quoting::quoted;
+use raftctl_diagnostic::advice::shell;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_simulator::judge::{self, BONUS, Broken, LEVELS, Report, Role};
 use serde::Serialize;
@@ -283,10 +284,13 @@ fn report_failure(
         .fix("reset all state at `init`, use no threads, and take time and randomness only from `time` and `random`"));
     }
     let watch = match saved {
-        Some(path) => format!("raftctl view {}", path_argument(path)),
-        None => format!(
-            "raftctl judge --level {level} --seed {seed} --save failure.story -- {command}\nraftctl view failure.story"
-        ),
+        Some(path) => shell(format!("raftctl view {}", path_argument(path))),
+        None => (
+            shell(format!("raftctl judge --level {level} --seed {seed} --save failure.story -- {command}")),
+            "\n",
+            shell("raftctl view failure.story"),
+        )
+            .into(),
     };
     Ok(Failure::new(Code::RaftViolated, format!("broken: {} ({})", promise.name(), promise.section()))
         .cause(format!("{says}. {}", promise.consequence()))

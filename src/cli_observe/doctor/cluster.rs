@@ -14,6 +14,7 @@ use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::RequestBody;
+use raftctl_kv::codec::previous_release::silent_finding;
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::identity::{Identity, Subject};
 
@@ -122,19 +123,16 @@ async fn check_nodes(context: &Context, target: &Target, result: &mut ClusterFin
                 Code::WitnessUnusable => WITNESS,
                 _ => continue,
             };
-            let fix = context.printer.worded(Advice::of_node(&problem.fix));
+            let fix = &problem.fix;
             result.findings.push(Finding::wrong(check, &*problem.message, fix));
         }
     }
     Ok(())
 }
 
-/// The words between a silent node and its address. Commands of other versions look for them in the report of a host.
-pub(super) const SILENT: &str = " does not answer at ";
-
 /// The finding for a node that does not answer. Stopped nodes on this machine have one already.
 fn silent(target: &Target, endpoint: &Endpoint) -> Option<Finding> {
-    let found = format!("{}{SILENT}{}", endpoint.name, endpoint.address);
+    let found = silent_finding(&endpoint.name, &endpoint.address);
     match node_here(target, endpoint) {
         None => Some(Finding::unknown("nodes", found, "start it, or allow UDP traffic to it from the other nodes")),
         Some(node) => selection::is_node_running(&node)

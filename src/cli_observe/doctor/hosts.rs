@@ -14,10 +14,9 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_hosts::fleet::{Fleet, Machine};
 use raftctl_hosts::parallel::at_once;
 use raftctl_hosts::protocol::Invocation;
+use raftctl_kv::codec::previous_release::silent_node;
 use raftctl_witness::WitnessAddress;
 use serde::{Deserialize, Serialize};
-
-use super::cluster::SILENT;
 
 /// `raftctl.doctor/v1`. Each figure is that of the slowest host.
 #[derive(Default, Serialize, Deserialize)]
@@ -98,11 +97,9 @@ fn check(fleet: &Fleet, machine: &Machine, witness: Option<&WitnessAddress>) -> 
     // Seen from the whole cluster, a node that another one cannot reach is a fault, and not an open question.
     // One that is stopped is a fault of its own host.
     let is_stopped = |name: &str| fleet.hosts.site(name).is_ok_and(|one| one.node().is_some() && !one.is_running());
-    let is_cut_off = |(name, _): (&str, &str)| name != machine.site.route.node && !is_stopped(name);
-    for silent in report
-        .findings
-        .iter_mut()
-        .filter(|one| one.check == "nodes" && one.found.split_once(SILENT).is_some_and(is_cut_off))
+    let is_cut_off = |name: &str| name != machine.site.route.node && !is_stopped(name);
+    for silent in
+        report.findings.iter_mut().filter(|one| one.check == "nodes" && silent_node(&one.found).is_some_and(is_cut_off))
     {
         "wrong".clone_into(&mut silent.state);
     }

@@ -128,7 +128,7 @@ pub fn run(context: &Context, arguments: &Args) -> Result<Exit, Failure> {
         arguments.witness.clone().or(known).map(|address| witness::check(&address, election_timeout)).transpose()?,
     );
     for finding in &mut findings {
-        finding.fix = finding.fix.take().map(|fix| context.printer.worded(fix).into());
+        finding.fix = finding.fix.take().map(|fix| context.printer.lines().wording().complete(fix));
     }
     let report = Report {
         version: env!("CARGO_PKG_VERSION"),

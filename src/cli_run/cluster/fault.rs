@@ -88,17 +88,17 @@ const OF_NODES: [&str; 7] = ["nodes", "late", "loss", "slow_disk", "campaign", "
 /// Duration of the faults of nodes without `--for`.
 const USUAL_TIME: Duration = Duration::from_secs(30);
 
-fn delay(text: &str) -> Result<Duration, String> {
+fn delay(text: &str) -> Result<Duration, arguments::InvalidValue> {
     at_most(text, FAULT_DELAY_MAX, "2s; `cluster isolate` cuts a link, and `cluster pause` stops a node")
 }
 
-fn lasts(text: &str) -> Result<Duration, String> {
+fn lasts(text: &str) -> Result<Duration, arguments::InvalidValue> {
     at_most(text, FAULT_TIME_MAX, "10m; repeat the command to extend it")
 }
 
-fn at_most(text: &str, longest: Duration, limit: &str) -> Result<Duration, String> {
+fn at_most(text: &str, longest: Duration, limit: &str) -> Result<Duration, arguments::InvalidValue> {
     let span = arguments::timeout(text)?;
-    if span <= longest { Ok(span) } else { Err(format!("must be at most {limit}")) }
+    if span <= longest { Ok(span) } else { Err(format!("must be at most {limit}").into()) }
 }
 
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {

@@ -21,7 +21,7 @@ use raftctl_cluster::replacing::evidence::{OldNodes, Start};
 use raftctl_cluster::shared_settings::{Shared, with_changes};
 use raftctl_cluster::spec::{self, RestorePolicy, Source, Spec};
 use raftctl_cluster::steps::Description;
-use raftctl_diagnostic::advice::{Advice, SameCommand, raftctl, same_command};
+use raftctl_diagnostic::advice::{Advice, SameCommand, raftctl, same_command, shell};
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::outline::Outline;
 use raftctl_kv::codec::Settings;
@@ -234,7 +234,7 @@ fn wanted_cluster(
     if let Some(path) = file.as_ref().filter(|path| path.to_str().is_none()) {
         return Err(Failure::new(Code::InvalidFile, format!("cannot use {}", path.display()))
             .cause("its path is not UTF-8, so the cluster could not record it")
-            .fix(("rename it, or use stdin: ", same_command().with("file", "-"), " < FILE")));
+            .fix(("rename it, or use stdin: ", shell((same_command().with("file", "-"), " < FILE")))));
     }
     if !spec.has_hosts() {
         refuse_local(context, arguments, &spec.cluster)?;

@@ -25,7 +25,7 @@ use raftctl_cluster::joined::has_joined;
 use raftctl_cluster::make::Backup;
 use raftctl_cluster::place;
 use raftctl_cluster::takeover::Takeover;
-use raftctl_cluster::waiting::DAMAGE_FIX;
+use raftctl_cluster::waiting::damage_fix;
 use raftctl_diagnostic::advice::Advice;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_kv::codec::token::Token;
@@ -82,7 +82,7 @@ fn run_node(pod: &Arc<Pod>, node: &NewNode<'_>, may_create: bool) -> Result<Exit
         Ok(async move || signals.end().await)
     })?;
     let damaged =
-        |failure| if group.is_in_container() { stay_damaged(context, pod, failure, DAMAGE_FIX) } else { failure };
+        |failure| if group.is_in_container() { stay_damaged(context, pod, failure, damage_fix()) } else { failure };
     if !has_joined(directory) {
         // Files of a damaged node must not count as emptiness.
         place::blocking_files(directory, place::NODE_FILE).map_err(|error| inaccessible(directory, &error))?;
@@ -101,7 +101,7 @@ fn run_node(pod: &Arc<Pod>, node: &NewNode<'_>, may_create: bool) -> Result<Exit
     }
     if let Some(entry) = FatalEntry::read(directory).filter(|entry| group.is_in_container() && crashes_again(entry)) {
         let failure = Failure::new(Code::FatalEntry, "the node is not started again with this binary");
-        stay_damaged(context, pod, failure.cause(entry.message(&group.name)), FatalEntry::FIX);
+        stay_damaged(context, pod, failure.cause(entry.message(&group.name)), FatalEntry::FIX.into());
     }
     let fingerprint = duties.begin()?;
     let mut options = node_process::options(context, directory.clone(), Supervision::None, speaks)?;
@@ -124,7 +124,7 @@ fn inaccessible(directory: &Path, error: &std::io::Error) -> Failure {
 }
 
 /// Keeps a container with damaged data running: `exec` is the way to its files.
-fn stay_damaged(context: &Context, pod: &Pod, failure: Failure, fix: &'static str) -> ! {
+fn stay_damaged(context: &Context, pod: &Pod, failure: Failure, fix: Advice) -> ! {
     let failure = failure.fix(fix);
     let _note = WaitingNote::of_damage(pod, &failure);
     let failure = failure.also("the container waits, so that you can inspect its data, and save it");

@@ -15,7 +15,7 @@ use clap::ValueEnum;
 use jiff::tz::{Offset, TimeZone};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::Consistency;
-use raftctl_kv::codec::settings::parse_duration;
+use raftctl_kv::codec::settings::{UnitError, parse_duration};
 use raftctl_transport::identity::{host_of, is_for_others};
 
 use crate::base::facts;
@@ -201,10 +201,10 @@ fn is_option_of<A: clap::Args>(word: &str) -> bool {
         || command.get_arguments().any(is_named)
 }
 
-fn value_of<T>(name: &str, text: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<T, Failure> {
+fn value_of<T, E: ToString>(name: &str, text: &str, parse: impl Fn(&str) -> Result<T, E>) -> Result<T, Failure> {
     parse(text).map_err(|error| {
         Failure::new(Code::InvalidVariable, format!("invalid value `{text}` for {name}"))
-            .cause(error)
+            .cause(error.to_string())
             .fix(format!("correct or unset {name}"))
     })
 }
@@ -227,12 +227,14 @@ pub struct ReadOptions {
     pub node: Option<String>,
 }
 
+/// Why the value of an option is refused. Advice finds the value that the user has meant in a `UnitError`.
+pub type InvalidValue = Box<dyn std::error::Error + Send + Sync>;
+
 /// A duration above zero, with its unit.
-pub fn timeout(text: &str) -> Result<Duration, String> {
-    match parse_duration(text) {
-        Ok(Duration::ZERO) => Err("must be greater than zero".to_owned()),
-        Ok(span) => Ok(span),
-        Err(error) => Err(error.to_string()),
+pub fn timeout(text: &str) -> Result<Duration, InvalidValue> {
+    match parse_duration(text)? {
+        Duration::ZERO => Err("must be greater than zero".into()),
+        span => Ok(span),
     }
 }
 
@@ -248,8 +250,8 @@ pub fn per_million(text: &str) -> Result<u32, String> {
 }
 
 /// Time to wait, which may be zero.
-pub fn wait(text: &str) -> Result<Duration, String> {
-    parse_duration(text).map_err(|error| error.to_string())
+pub fn wait(text: &str) -> Result<Duration, InvalidValue> {
+    Ok(parse_duration(text)?)
 }
 
 /// Shortest and longest duration of a lease on the command line.
@@ -257,14 +259,14 @@ pub const TTL_MIN: Duration = Duration::from_millis(100);
 pub const TTL_MAX: Duration = Duration::from_millis(raftctl_kv::state_machine::leases::LEASE_MS_MAX);
 
 /// Time after which a key is deleted.
-pub fn ttl(text: &str) -> Result<Duration, String> {
+pub fn ttl(text: &str) -> Result<Duration, InvalidValue> {
     // Other tools count a TTL in seconds. As milliseconds, it would delete the key at once.
     if text.parse::<u64>().is_ok_and(|number| number > 0) {
-        return Err(format!("`{text}` has no unit; did you mean `{text}s`?"));
+        return Err(UnitError::UnitMissing { text: text.to_owned(), guess: "s" }.into());
     }
     let span = timeout(text)?;
     if !(TTL_MIN..=TTL_MAX).contains(&span) {
-        return Err("must be between 100ms and 366d".to_owned());
+        return Err("must be between 100ms and 366d".into());
     }
     Ok(span)
 }
@@ -276,7 +278,7 @@ pub enum Lease {
     Off,
 }
 
-pub fn lease(text: &str) -> Result<Lease, String> {
+pub fn lease(text: &str) -> Result<Lease, InvalidValue> {
     if text == "off" { Ok(Lease::Off) } else { ttl(text).map(Lease::For) }
 }
 

@@ -11,6 +11,7 @@ pub use raftctl_cluster::file_failures::check_output_file;
 use raftctl_cluster::file_failures::{refuse_tilde, unwritable};
 use raftctl_cluster::place;
 use raftctl_cluster::quoting::quoted_path;
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::codec::text::{self, TextError};
 
@@ -117,11 +118,12 @@ pub fn refuse_used(directory: &Path) -> Result<(), Failure> {
     }
     let is_node = names.iter().any(|name| name == place::NODE_FILE);
     let fix = match is_node {
-        true => format!(
-            "use another --data-dir, or start the existing node with `raftctl node --data-dir {}`",
-            quoted_path(directory)
-        ),
-        false => format!("use an empty directory, such as {}", quoted_path(&directory.join("raftctl"))),
+        true => Advice::from((
+            "use another --data-dir, or start the existing node with `",
+            raftctl("node").with("--data-dir").with(quoted_path(directory)),
+            "`",
+        )),
+        false => format!("use an empty directory, such as {}", quoted_path(&directory.join("raftctl"))).into(),
     };
     Err(Failure::new(Code::ClusterExists, format!("{shown} is not empty"))
         .cause(format!("a new node needs an empty directory, and this one contains {}", place::listed(&names)))

@@ -12,9 +12,9 @@ use raftctl_cluster::make::Backup;
 use raftctl_cluster::private_file;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
-use raftctl_diagnostic::{Code, Exit, Failure};
+use raftctl_diagnostic::{Circumstance, Code, Exit, Failure};
 use raftctl_inspect::moment::Target;
-use raftctl_kv::api::{Answer, Consistency, Reason, RequestBody};
+use raftctl_kv::api::{Answer, Consistency, RequestBody};
 use raftctl_kv::codec::Settings;
 use raftctl_kv::codec::etcd_backup::EtcdBackupError;
 use raftctl_raft::{Index, SnapshotId, SnapshotMeta};
@@ -60,7 +60,7 @@ pub async fn fetch(
         let fetched = fetch_from_any(context, &mut client, node.is_some(), path).await;
         let may_succeed_later = match &fetched {
             Err(failure) if failure.code != Code::Unwritable && Instant::now() < deadline => {
-                failure.cause.as_ref().is_some_and(|cause| Reason::Damage.is_in(cause))
+                failure.circumstance == Some(Circumstance::StateDamaged)
                     || has_repair_since(&mut client, began_ms).await
             }
             _ => false,

@@ -71,7 +71,7 @@ fn no_events_failure(standing: &BTreeMap<String, Standing>) -> Failure {
         _ => None,
     });
     match refusal {
-        Some(because) => remote::failure("the request for events", &ClientError::Forbidden { because }),
+        Some(because) => remote::failure("the request for events", &ClientError::Forbidden { because: because.into() }),
         None => Failure::new(Code::NoEffect, "no node answers")
             .fix(("read their directories, or copies of them: ", raftctl("events").with("DIR"))),
     }

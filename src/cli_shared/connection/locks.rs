@@ -28,10 +28,10 @@ const OTHER_NAME: &str = "choose a lock name that is not a prefix of other keys"
 const EXPLAIN_AFTER: Duration = Duration::from_secs(1);
 
 /// The lease duration of a lock.
-pub fn ttl(text: &str) -> Result<Duration, String> {
+pub fn ttl(text: &str) -> Result<Duration, arguments::InvalidValue> {
     let ttl = arguments::ttl(text)?;
     match ttl < LOCK_TTL_MIN {
-        true => Err(format!("must be at least {}", duration_text(LOCK_TTL_MIN))),
+        true => Err(format!("must be at least {}", duration_text(LOCK_TTL_MIN)).into()),
         false => Ok(ttl),
     }
 }

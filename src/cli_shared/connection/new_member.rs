@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
-use raftctl_client::join::{JoinRefusal, JoiningNode, Member, RefusedToJoin, join};
+use raftctl_client::join::{JoiningNode, Member, RefusedToJoin, join};
 use raftctl_client::{Aim, Client, ClientOptions, Endpoint};
 use raftctl_cluster::failures::unusable;
 use raftctl_cluster::joined::make_room;
@@ -16,7 +16,7 @@ use raftctl_cluster::place;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, MemberChange, Reason, RequestBody};
+use raftctl_kv::api::{Administration, AdministrationAnswer, Answer, Explanation, MemberChange, Reason, RequestBody};
 use raftctl_kv::codec::token::Token;
 use raftctl_raft::{Config, NodeId, StorageId, may_have_authority_key};
 use raftctl_recovery::running_nodes::TIMEOUT;
@@ -110,8 +110,8 @@ pub fn prepare(context: &Context, token: &Token, place: &Place, timeout: Duratio
         stays_learner: place.stays_learner,
     };
     let member = remote::block_on_request("joining", async {
-        let on_wait = |because: &str| {
-            let hint = if Reason::AwaitsSignature.is_in(because) {
+        let on_wait = |because: &Explanation| {
+            let hint = if because.is(Reason::AwaitsSignature) {
                 "; run that in another terminal while this waits"
             } else {
                 ""
@@ -412,7 +412,7 @@ fn not_admitted(token: &Token, error: &RefusedToJoin) -> Failure {
                 .fix("the token was not sent; create one in the right cluster")
         }
         // The cause contains the command that replaces the member with the same name.
-        RefusedToJoin::Refused { .. } if error.refusal() == Some(JoinRefusal::NameTaken) => {
+        RefusedToJoin::Refused { because } if because.is(Reason::NameTaken) => {
             Failure::new(Code::JoinRejected, "the cluster rejected this node")
                 .because(error)
                 .fix("run that on a machine with an admin identity, or use this token with another --name")
@@ -420,7 +420,7 @@ fn not_admitted(token: &Token, error: &RefusedToJoin) -> Failure {
         RefusedToJoin::Refused { .. } => Failure::new(Code::JoinRejected, "the cluster rejected this node")
             .because(error)
             .fix(("create a new token with ", raftctl("token create"), ", on a machine with an admin identity")),
-        RefusedToJoin::Late { because } if Reason::AwaitsSignature.is_in(because) => {
+        RefusedToJoin::Late { because } if because.is(Reason::AwaitsSignature) => {
             Failure::new(Code::JoinTimeout, "the certificate of the new node was not signed in time")
                 .cause("the admin keeps the CA key, and must sign while this command waits")
                 .fix((

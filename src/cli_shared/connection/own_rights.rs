@@ -25,5 +25,5 @@ pub fn in_cluster(context: &Context, config: &Config) -> Result<Option<Holder>, 
 pub fn refuse_limited(context: &Context, config: &Config, what: &str) -> Result<(), Failure> {
     let Some(prefixes) = in_cluster(context, config)?.and_then(|own| own.rights.limit()) else { return Ok(()) };
     let because = format!("this identity is limited to keys that begin with {prefixes}");
-    Err(remote::failure(what, &ClientError::Forbidden { because }))
+    Err(remote::failure(what, &ClientError::Forbidden { because: because.into() }))
 }

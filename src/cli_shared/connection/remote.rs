@@ -19,10 +19,10 @@ use raftctl_cluster::local::{LocalCluster, LocalNode, original};
 use raftctl_cluster::make::CLIENT_DIRECTORY;
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::{check, place, process, renew, supervisor};
-use raftctl_diagnostic::advice::{Advice, raftctl};
-use raftctl_diagnostic::{Code, Failure};
+use raftctl_diagnostic::advice::{Advice, last_resort, raftctl};
+use raftctl_diagnostic::{Circumstance, Code, Failure};
 use raftctl_hosts::tunnel::{AGENT, SavedHost};
-use raftctl_kv::api::{Answer, Consistency, Item, MemberStatus, Reason, RequestBody};
+use raftctl_kv::api::{Answer, Consistency, Item, MemberStatus, RequestBody};
 use raftctl_kv::state_machine::{Command, Operation};
 use raftctl_pods::kubernetes::StatefulSet;
 use raftctl_raft::{Index, NodeId};
@@ -588,9 +588,7 @@ async fn identify_on_hosts(
     identify_all(context, target, identity).await.map_err(|failure| match failure.code {
         Code::NoEffect => failure.fix(("if its nodes are stopped: ", raftctl("cluster start"))),
         // A client that was removed on purpose is not told how to become an admin.
-        Code::CertificateRefused if failure.cause.as_ref().is_some_and(|cause| Reason::Undeclared.is_in(cause)) => {
-            failure
-        }
+        Code::CertificateRefused if failure.circumstance == Some(Circumstance::ClientUndeclared) => failure,
         Code::CertificateRefused if target.identity == saved.identity => failure.fix((
             "to get a new identity over SSH: ",
             raftctl("cluster status").with("FILE"),
@@ -640,7 +638,7 @@ async fn identify_all(context: &Context, target: &Target, identity: &Identity) -
         Some(IdentifyError::Dial(error)) if error.is_expired() => Err(raftctl_admin::errors::node_expired(&error)),
         Some(error) if error.is_about_time() => Err(clocks_differ(&error)),
         Some(error) if error.is_other_cluster() => Err(other_cluster(&error, target)),
-        Some(error) if error.is_denied() => Err(not_accepted(&error)),
+        Some(IdentifyError::Dial(error)) if error.is_denied() => Err(not_accepted(&error, error.reason())),
         Some(error) => Err(Failure::new(Code::NoEffect, "no endpoint is reachable").because(&error).fix((
             "check these addresses: ",
             target.endpoints.iter().map(|one| one.address.as_str()).collect::<Vec<_>>().join(" "),
@@ -713,7 +711,7 @@ fn other_cluster(error: &IdentifyError, target: &Target) -> Failure {
         return failure.fix(new_identity());
     };
     let removal = raftctl("context rm").with(name);
-    failure.fix((new_identity(), "; only if that is the identity of the context, also run: ", removal))
+    failure.fix((new_identity(), "; only if that is the identity of the context, also run: ", last_resort(removal)))
 }
 
 /// One page of a scan.
@@ -726,7 +724,7 @@ pub struct Page {
 pub async fn scan_page(client: &mut Client, page: &DataRequest, timeout: Duration) -> Result<Page, ClientError> {
     match client.send(page, timeout).await?.result {
         Ok(Done::Items { items, more, .. }) => Ok(Page { items, more }),
-        _ => Err(ClientError::Invalid { because: "the scan got an unexpected response".to_owned() }),
+        _ => Err(ClientError::Invalid { because: "the scan got an unexpected response".into() }),
     }
 }
 

@@ -14,7 +14,7 @@ use raftctl_client::Client;
 use raftctl_client::restarts::rough;
 use raftctl_client::view::{BackTo, BackupView, ClusterView, MemberView};
 use raftctl_cluster::lost::{self, LostNode};
-use raftctl_cluster::waiting::{CONFLICT_FIX, Conflict};
+use raftctl_cluster::waiting::{Conflict, conflict_fix};
 use raftctl_diagnostic::advice::{CommandLine, Wording, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::problems::{Problem, Severity};
@@ -160,7 +160,13 @@ pub async fn watch(
     let conflicts = selection::home(&context.environment).into_iter().flat_map(|home| Conflict::all(&home));
     for conflict in conflicts.filter(|conflict| conflict.cluster == cluster.name) {
         let code = Code::WaitsForPeers;
-        report.problems.push(Problem::new(code, Severity::Error, Some(&conflict.name), conflict.reason, CONFLICT_FIX));
+        report.problems.push(Problem::new(
+            code,
+            Severity::Error,
+            Some(&conflict.name),
+            conflict.reason,
+            conflict_fix(),
+        ));
     }
     report
 }
@@ -185,7 +191,7 @@ fn explain_failure(context: &Context, report: &mut ClusterView, cluster: &LocalC
     } else {
         return;
     };
-    let fix = context.printer.lines().wording().of(advice);
+    let fix = context.printer.lines().wording().complete(advice);
     let silent = [Code::MemberSilent, Code::LearnerSilent];
     let own = report.problems.iter_mut().filter(|problem| problem.node.as_ref() == Some(&node.name));
     for problem in own.filter(|problem| silent.contains(&problem.code)) {
@@ -196,12 +202,16 @@ fn explain_failure(context: &Context, report: &mut ClusterView, cluster: &LocalC
 
 /// Completes the advice of a node that asks for its replacement, because a local cluster may have no cluster file.
 fn advise_local_replacement(context: &Context, report: &mut ClusterView, cluster: &LocalCluster) {
-    const REPLACE: &str = "then replace the node: ";
-    for problem in &mut report.problems {
-        if let Some((first_step, _)) = problem.fix.split_once(REPLACE)
-            && let Some(command) = problem.node.as_ref().and_then(|node| command_to_replace(cluster, node))
+    let lost =
+        report.members.iter().filter(|member| member.checks.as_ref().is_some_and(|checks| checks.needs_replacement));
+    for member in lost {
+        let is_meant =
+            |problem: &&mut Problem| problem.code == Code::StateDamaged && problem.node.as_ref() == Some(&member.name);
+        if let Some((problem, command)) =
+            report.problems.iter_mut().find(is_meant).zip(command_to_replace(cluster, &member.name))
         {
-            problem.fix = context.printer.lines().wording().of((format!("{first_step}{REPLACE}"), command));
+            let fix = ("test the memory of its machine, then replace the node: ", command);
+            problem.fix = context.printer.lines().wording().complete(fix.into());
         }
     }
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl, shell};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_transport::identity::{Identity, Subject};
 use serde_json::{Value, json};
@@ -65,5 +65,6 @@ pub fn replacement(identity: &Identity, directory: &Path) -> Option<Advice> {
     let issue = format!("raftctl cert issue {options} --days 365 --out -");
     // The kubelet swaps this link to update all files at once.
     let is_mounted = directory.join("..data").is_symlink();
-    is_mounted.then(|| format!("replace its Secret: kubectl exec POD -- {issue} | kubectl apply -f -").into())
+    is_mounted
+        .then(|| ("replace its Secret: ", shell(format!("kubectl exec POD -- {issue} | kubectl apply -f -"))).into())
 }

@@ -14,7 +14,7 @@ use raftctl_cluster::joined::{HOST_RECORDS, PROCESSES_MAX, paths_in};
 use raftctl_cluster::local::{self, LocalCluster, LocalNode};
 use raftctl_cluster::process;
 use raftctl_cluster::quoting::quoted_path;
-use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl, shell};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::Member;
 use raftctl_storage::layout::{self, NodeFile};
@@ -190,24 +190,24 @@ pub struct RunningNode {
 
 impl RunningNode {
     /// A command with which the current user can ask the cluster of this node for its status.
-    pub fn status_command(&self) -> Option<String> {
+    pub fn status_command(&self) -> Option<Advice> {
         if rustix::process::geteuid().as_raw() != self.owner {
-            return Some(format!("sudo -u '{}' raftctl status", user_name(self.owner)));
+            return Some(shell(format!("sudo -u '{}' raftctl status", user_name(self.owner))));
         }
         let (address, identity) =
             (NodeFile::read(&self.directory).ok()?.advertise, layout::identity_dir(&self.directory));
-        Some(format!("raftctl status --endpoint {address} --identity {}", quoted_path(&identity)))
+        Some(shell(format!("raftctl status --endpoint {address} --identity {}", quoted_path(&identity))))
     }
 }
 
 /// How to reach a node that `cluster up` has created here. Each cluster on a host may have another user.
-pub fn advice_for_managed(cluster: &str) -> String {
+pub fn advice_for_managed(cluster: &str) -> Advice {
     let usual = fs::metadata(Path::new(raftctl_cluster::host_record::DATA_HOME).join(cluster));
     let owner = usual.ok().map(|facts| facts.uid());
     let running = running_node().filter(|node| owner.is_none_or(|owner| owner == node.owner));
-    running
-        .and_then(|node| node.status_command())
-        .unwrap_or_else(|| format!("run this with `sudo -u {}`", owner.map_or_else(|| "raftctl".to_owned(), user_name)))
+    running.and_then(|node| node.status_command()).unwrap_or_else(|| {
+        format!("run this with `sudo -u {}`", owner.map_or_else(|| "raftctl".to_owned(), user_name)).into()
+    })
 }
 
 /// A node that runs on this machine, although this user has no record of it: another user has joined the cluster, or

@@ -15,8 +15,8 @@ use std::time::Duration;
 use anstream::AutoStream;
 use anstream::adapter::strip_str;
 use anstyle::Style;
+use raftctl_diagnostic::Failure;
 use raftctl_diagnostic::advice::Advice;
-use raftctl_diagnostic::{Circumstance, Failure};
 use raftctl_inspect::lines::Tagged;
 use raftctl_inspect::text::has_ascii_control;
 use raftctl_kv::codec::text::json::in_one_line;
@@ -327,9 +327,6 @@ impl Printer {
         }
         let (advice, mut failure) = (&failure.fix, failure.clone());
         failure.fix = failure.fix.map(|fix| self.lines.fix(fix).into());
-        if failure.circumstance == Some(Circumstance::CauseFromNode) {
-            failure.cause = failure.cause.map(|cause| self.worded(Advice::of_node(&cause)));
-        }
         match self.format {
             OutputFormat::Json => {
                 let commands = advised::commands(&self.lines, advice.clone().unwrap_or_default());

@@ -1,7 +1,7 @@
 //! Compares the digests that members publish. Nodes compare their states themselves, but only within one version.
 
 use raftctl_diagnostic::Code;
-use raftctl_diagnostic::advice::{Wording, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_kv::api::problems::{Gate, Problem, Severity};
 use raftctl_raft::quorum::majority;
 
@@ -10,7 +10,7 @@ use super::{ClusterView, DigestView, MemberView, is_voter};
 impl ClusterView {
     /// Two replicas that applied the same entries must hold the same state (I5). Members whose state is already in doubt
     /// by a `known` problem are left out.
-    pub(super) fn digest_problems(&self, known: &[Problem], wording: &Wording) -> Vec<Problem> {
+    pub(super) fn digest_problems(&self, known: &[Problem]) -> Vec<Problem> {
         let is_reported = |member: &MemberView| known.iter().any(|one| one.blocks_at(Gate::Integrity, &member.name));
         let members = self.members.iter().filter(|member| !is_reported(member));
         let digests: Vec<_> = members.filter_map(|member| Some((member, member.digest.as_ref()?))).collect();
@@ -23,7 +23,7 @@ impl ClusterView {
         let disputed = digests.iter().filter(|(_, digest)| !differing_from(digest).is_empty());
         let Some((member, digest)) = disputed.rev().max_by_key(|(_, digest)| votes(digest)) else { return Vec::new() };
         let problem = |node: Option<&str>, message: String, advice: &str| {
-            let fix = wording.of((advice, raftctl("explain").with(Code::ReplicasDiffer)));
+            let fix = Advice::from((advice, raftctl("explain").with(Code::ReplicasDiffer)));
             Problem::new(Code::ReplicasDiffer, Severity::Error, node, message, fix)
         };
         let others = differing_from(digest);

@@ -1,7 +1,7 @@
 //! Why a cluster accepts no writes, and what its user can do about that.
 
 use raftctl_diagnostic::Code;
-use raftctl_diagnostic::advice::{Advice, Wording, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_kv::api::judgement::Voter;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::api::{Judgement, MemberHealth, NodeState};
@@ -11,12 +11,7 @@ use super::{ClusterView, MemberFault, MemberView, is_voter};
 
 impl ClusterView {
     /// Why writes do not work; `refused` is the problem of a member that answers but refuses this client.
-    pub(super) fn writes_problem(
-        &self,
-        judgement: &Judgement,
-        refused: Option<&Problem>,
-        wording: &Wording,
-    ) -> Option<Problem> {
+    pub(super) fn writes_problem(&self, judgement: &Judgement, refused: Option<&Problem>) -> Option<Problem> {
         if self.writable {
             return None;
         }
@@ -27,9 +22,9 @@ impl ClusterView {
         let is_full =
             |voter: &Voter| voter.standing == MemberHealth::DiskFull && Some(&voter.name) == self.leader.as_ref();
         let fix: Advice = if let Some(refused) = refused {
-            refused.fix.as_str().into()
+            refused.fix.to_string().as_str().into()
         } else if let Some(fix) = &judgement.fix {
-            fix.as_str().into()
+            fix.to_string().as_str().into()
         } else if judgement.voters.len() == 1 && judgement.voters.iter().any(is_full) {
             "free up space on its disk".into()
         } else if judgement.voters.iter().any(is_full) {
@@ -59,7 +54,7 @@ impl ClusterView {
             _ if self.may_have_hidden_majority() => (fix, "; ", hidden_majority()).into(),
             _ => (fix, "; if a majority is lost for good: ", raftctl("recover").with("--help")).into(),
         };
-        Some(Problem::new(Code::NotWritable, Severity::Error, None, message, wording.of(fix)))
+        Some(Problem::new(Code::NotWritable, Severity::Error, None, message, Advice::from(fix)))
     }
 
     /// Whether the voters that are silent for no known reason are a majority. They may work on the other side of a

@@ -11,7 +11,7 @@ use raftctl_cluster::atomic_file::write_public;
 use raftctl_cluster::host_record::{HostRecord, unit_name};
 use raftctl_cluster::process;
 use raftctl_cluster::quoting::quoted_path;
-use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, elsewhere, raftctl, shell};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout;
 use rustix::process::Signal;
@@ -113,8 +113,11 @@ pub(super) fn has_drop_in(unit: &str) -> bool {
 /// raises the entry version, and so end the way back.
 pub(super) fn refuse_unusable(record: &HostRecord) -> Result<(), Failure> {
     if is_masked(record) {
-        return Err(Failure::new(Code::HostConflict, format!("{} is masked", record.unit))
-            .fix(format!("on that host: systemctl unmask {}\nthen run the same command again", record.unit)));
+        return Err(Failure::new(Code::HostConflict, format!("{} is masked", record.unit)).fix((
+            "on that host: ",
+            elsewhere(shell(format!("systemctl unmask {}", record.unit))),
+            "\nthen run the same command again",
+        )));
     }
     let own = drop_in(&record.unit);
     if fs::read(&own).is_ok_and(|text| !text.starts_with(HEADER.as_bytes())) {

@@ -158,7 +158,7 @@ impl From<ChangeRefusal> for ChangeProblem {
 
 impl From<ChangeRefusal> for Refused {
     fn from(refusal: ChangeRefusal) -> Refused {
-        Refused::Unchanged { problem: refusal.into(), because: refusal.to_string() }
+        Refused::Unchanged { problem: refusal.into(), because: refusal.to_string().into() }
     }
 }
 

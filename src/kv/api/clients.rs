@@ -93,9 +93,6 @@ pub struct KnownClients {
 /// Cost of a request in addition to its content, in bytes whose handling takes about as long.
 pub const REQUEST_COST_BYTES: u64 = 1_024;
 
-/// Beginning of the reason in `Refused::Denied` if the quota of the client is full.
-pub const QUOTA_REASON: &str = "quota exceeded: ";
-
 /// The requests of one client to one node, since that node started.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

@@ -4,11 +4,7 @@ use core::net::SocketAddr;
 use core::time::Duration;
 use std::io;
 
-/// End of every reason that a wrong clock may have caused.
-pub const COMPARE_CLOCKS: &str = "compare the clocks of both machines";
-
-/// Start of the reason for a certificate that has expired by the local clock.
-pub const EXPIRED: &str = "expired: ";
+use super::{Explanation, Reason};
 
 /// Why there is no connection. No request was sent.
 #[derive(Debug, thiserror::Error)]
@@ -26,10 +22,10 @@ pub enum DialError {
     WrongNode { address: SocketAddr, because: String },
     /// The node's certificate is not from this cluster, or not valid now.
     #[error("invalid certificate from {address}: {because}")]
-    Untrusted { address: SocketAddr, because: String },
+    Untrusted { address: SocketAddr, because: Explanation },
     /// The node rejects this client's certificate; another attempt does not help.
     #[error("{address} does not accept this client: {because}")]
-    RefusedCertificate { address: SocketAddr, because: String },
+    RefusedCertificate { address: SocketAddr, because: Explanation },
     #[error("{address} rejected the connection: {because}")]
     Refused { address: SocketAddr, because: String },
     #[error("the connection to {address} was lost")]
@@ -52,19 +48,16 @@ impl DialError {
         matches!(self, DialError::Resolve { source, .. } if source.kind() == io::ErrorKind::TimedOut)
     }
 
-    /// What is wrong with the certificate of one side; none if the error is about something else.
-    pub fn certificate_problem(&self) -> Option<CertificateProblem> {
+    pub fn reason(&self) -> Option<Reason> {
         match self {
-            DialError::Untrusted { because, .. } | DialError::RefusedCertificate { because, .. } => {
-                Some(CertificateProblem::of_reason(because))
-            }
+            DialError::Untrusted { because, .. } | DialError::RefusedCertificate { because, .. } => because.reason,
             _ => None,
         }
     }
 
     /// A certificate is valid except for its time: one of the two clocks is wrong, or the certificate has expired.
     pub fn is_about_time(&self) -> bool {
-        self.certificate_problem().is_some_and(|problem| problem != CertificateProblem::Other)
+        matches!(self.reason(), Some(Reason::Expired | Reason::Clocks))
     }
 
     /// Another authority has signed the node's certificate, so the node belongs to another cluster. Or the cluster has
@@ -75,36 +68,8 @@ impl DialError {
 
     /// The certificate of the node has expired by the clock of this machine.
     pub fn is_expired(&self) -> bool {
-        matches!(self, DialError::Untrusted { .. }) && self.certificate_problem() == Some(CertificateProblem::Expired)
+        self.reason() == Some(Reason::Expired)
     }
-}
-
-/// Why a certificate is refused, as far as clients act on it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CertificateProblem {
-    /// It has expired by the clock of this machine.
-    Expired,
-    /// It is not valid yet by the clock of this machine, or not valid now by that of the other side.
-    Time,
-    Other,
-}
-
-impl CertificateProblem {
-    /// The meaning of the reason for a refused certificate. No other code looks at that text.
-    pub fn of_reason(because: &str) -> CertificateProblem {
-        if because.starts_with(EXPIRED) {
-            CertificateProblem::Expired
-        } else if because.ends_with(COMPARE_CLOCKS) {
-            CertificateProblem::Time
-        } else {
-            CertificateProblem::Other
-        }
-    }
-}
-
-/// Whether this reason for a refused certificate is about the time.
-pub fn is_about_time(because: &str) -> bool {
-    CertificateProblem::of_reason(because) != CertificateProblem::Other
 }
 
 /// Why a connection ended.

@@ -73,7 +73,8 @@ pub struct Expiry {
     /// The last time at which something depended on it; none if nothing does any more.
     pub used_s: Option<i64>,
     /// The steps that end the problem.
-    pub fix: String,
+    #[serde(flatten, with = "crate::codec::previous_release::sent_advice")]
+    pub fix: Advice,
 }
 
 impl ExpiryKind {
@@ -107,7 +108,7 @@ impl Expiry {
     /// A certificate that is renewed by hand, and that nothing uses.
     pub fn new(kind: ExpiryKind, name: impl Into<String>, issued_s: i64, expires_s: i64) -> Expiry {
         let name = name.into();
-        Expiry { kind, name, issued_s, expires_s, renewal: Renewal::Manual, used_s: None, fix: String::new() }
+        Expiry { kind, name, issued_s, expires_s, renewal: Renewal::Manual, used_s: None, fix: Advice::default() }
     }
 
     /// Whether somebody must act now.
@@ -167,7 +168,7 @@ impl Expiry {
             ExpiryKind::External => "get a new one from your company's CA, and restart the program that uses it".into(),
             ExpiryKind::Client | ExpiryKind::Unknown => raftctl("explain").with(self.kind.code()).into(),
         };
-        Expiry { fix: advice.to_string(), ..self }
+        Expiry { fix: advice.to_string().into(), ..self }
     }
 
     fn description(&self) -> String {
@@ -228,7 +229,8 @@ pub fn problems(list: &[Expiry], now_s: i64) -> Vec<Problem> {
         let time = jiff::Timestamp::from_second(first.expires_s).unwrap_or_default();
         let more = if others.is_empty() { String::new() } else { format!(" (and {} more)", others.len()) };
         let message = format!("{} {verb} {time}{more}", first.description());
-        Some(Problem::new(code, Severity::Warning, node.as_deref(), message, &first.fix))
+        let client = (first.kind == ExpiryKind::Client).then(|| first.name.clone());
+        Some(Problem { client, ..Problem::new(code, Severity::Warning, node.as_deref(), message, &first.fix) })
     };
     due.chunk_by(|first, second| group(first) == group(second)).filter_map(problem).collect()
 }

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::Advice;
 use raftctl_raft::NodeId;
 use raftctl_raft::quorum::{is_pair_with, majority};
 use serde::{Serialize, Serializer};
@@ -58,7 +59,7 @@ pub struct Judgement {
     pub because: Option<String>,
     /// How to fix it, if the source of the problem suggests something.
     #[serde(skip)]
-    pub fix: Option<String>,
+    pub fix: Option<Advice>,
     /// All voters, sorted by id.
     pub voters: Vec<Voter>,
     /// The voters whose majorities are needed: one set, and two while the members change (R80).
@@ -176,7 +177,7 @@ impl Judgement {
             judged.fix = Some(short.fix.clone());
             Some(format!("{leader} is the leader, and there is not enough memory for new entries"))
         } else if let Some(refusal) = refusal {
-            judged.fix = Some(format!("follow the advice for {}", refusal.code));
+            judged.fix = Some(format!("follow the advice for {}", refusal.code).into());
             Some(format!("{leader} is the leader, and refuses reads and writes"))
         } else if spare.is_none() {
             let counted = judged.voters.iter().filter(|voter| voter.standing.counts()).count();

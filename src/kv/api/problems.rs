@@ -2,7 +2,7 @@
 //!
 //! `client::view` adds the problems that show only when the reports of several nodes are compared.
 
-use raftctl_diagnostic::advice::{AdvisedCommand, Wording, raftctl};
+use raftctl_diagnostic::advice::{Advice, AdvisedCommand, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::NodeId;
 use serde::Serialize;
@@ -31,10 +31,13 @@ pub struct Problem {
     pub node: Option<String>,
     pub since: Option<String>,
     pub message: String,
-    pub fix: String,
+    pub fix: Advice,
     /// The commands in `fix`, for scripts. Only the command line knows what they do, so it adds them before it prints.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commands: Option<Vec<AdvisedCommand>>,
+    /// The only client that the message names. A node shows it to no other limited identity, and does not send this.
+    #[serde(skip)]
+    pub client: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -51,10 +54,19 @@ impl Problem {
         severity: Severity,
         node: Option<&str>,
         message: impl Into<String>,
-        fix: impl Into<String>,
+        fix: impl Into<Advice>,
     ) -> Problem {
         let node = node.map(str::to_owned);
-        Problem { code, severity, node, since: None, message: message.into(), fix: fix.into(), commands: None }
+        Problem {
+            code,
+            severity,
+            node,
+            since: None,
+            message: message.into(),
+            fix: fix.into(),
+            commands: None,
+            client: None,
+        }
     }
 }
 
@@ -66,7 +78,7 @@ impl From<&Problem> for Failure {
 }
 
 /// The problems that a node's status shows.
-pub fn of_node(status: &NodeStatus, wording: &Wording) -> Vec<Problem> {
+pub fn of_node(status: &NodeStatus) -> Vec<Problem> {
     let name = Some(status.name.as_str());
     let mut problems = Vec::new();
     if status.unsafe_sync {
@@ -82,11 +94,11 @@ pub fn of_node(status: &NodeStatus, wording: &Wording) -> Vec<Problem> {
     }
     problems.extend(of_disk(status));
     if !status.cut.is_empty() {
-        let fix = wording.of(raftctl("cluster heal").with(&status.name));
+        let fix = Advice::from(raftctl("cluster heal").with(&status.name));
         problems.push(Problem::new(Code::LinksCut, Severity::Error, name, cut_message(status), fix));
     }
     if !status.faults.is_empty() {
-        let fix = wording.of(raftctl("cluster heal").with(&status.name));
+        let fix = Advice::from(raftctl("cluster heal").with(&status.name));
         let message = format!("{} is slow or lossy on purpose: {}", status.name, status.faults.describe());
         problems.push(Problem::new(Code::InjectedFault, Severity::Warning, name, message, fix));
     }

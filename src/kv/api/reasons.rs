@@ -1,14 +1,13 @@
-//! The reasons for a refusal on which programs act.
-//!
-//! On the wire, a reason is a number beside the text. The released error types have room only for the text, and older
-//! nodes send nothing else. So each reason also has fixed words. Other code asks for the value instead of the words.
+//! Why something was refused: words for people, and a reason on which programs act.
 
-use super::clients::QUOTA_REASON;
-use super::{DAMAGE_REASON, MEMORY_REASON, NO_PROGRAM, Refused};
+use core::error::Error;
+use core::fmt;
+use std::io;
 
-/// Why a node has refused a request. The numbers are part of the protocol.
+/// The numbers are part of the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason {
+    /// Clients do not retry, because it may last until users delete keys.
     Memory = 1,
     NoProgram = 2,
     /// The node's state has failed the check while it was written for a backup.
@@ -20,60 +19,85 @@ pub enum Reason {
     NameTaken = 6,
     /// The cluster file does not declare the client, or no longer does.
     Undeclared = 7,
+    /// The admin keeps the CA key, so nodes issue no certificates.
+    NoCaKey = 8,
+    RotationOpen = 9,
+    /// A certificate has expired by the clock of this machine.
+    Expired = 10,
+    /// A certificate is not valid yet by the clock of this machine, or not valid now by that of the other side.
+    Clocks = 11,
+    /// The cluster has removed this node.
+    Removed = 12,
 }
 
 impl Reason {
-    const ALL: [Reason; 7] = {
-        use Reason::{AwaitsSignature, Damage, Memory, NameTaken, NoProgram, Quota, Undeclared};
-        [Memory, NoProgram, Damage, Quota, AwaitsSignature, NameTaken, Undeclared]
-    };
+    pub fn because(self, text: impl Into<String>) -> Explanation {
+        Explanation { text: text.into(), reason: Some(self) }
+    }
 
-    /// Whether the text of a refusal has this reason.
-    pub fn is_in(self, because: &str) -> bool {
-        match self {
-            Reason::Memory | Reason::NoProgram | Reason::Quota => because.starts_with(self.words()),
-            _ => because.contains(self.words()),
+    /// The reason of the `Explanation` that has caused an error.
+    pub fn of_error(error: &(dyn Error + 'static)) -> Option<Reason> {
+        // The source of an `io::Error` is not the error within it, but the source of that one.
+        let within = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
+        match within.and_then(|within| within.downcast_ref::<Explanation>()) {
+            Some(explanation) => explanation.reason,
+            None => Reason::of_error(error.source()?),
         }
     }
 
-    fn words(self) -> &'static str {
-        match self {
-            Reason::Memory => MEMORY_REASON,
-            Reason::NoProgram => NO_PROGRAM,
-            Reason::Damage => DAMAGE_REASON,
-            Reason::Quota => QUOTA_REASON,
-            Reason::AwaitsSignature => "cert sign",
-            Reason::NameTaken => "--replace",
-            Reason::Undeclared => "`clients:`",
-        }
+    /// None for zero, and for a reason of a later version.
+    pub(crate) fn of_number(number: u32) -> Option<Reason> {
+        use Reason::{AwaitsSignature, Damage, Memory, NameTaken, NoCaKey, NoProgram, Quota, RotationOpen};
+        let sent = [Memory, NoProgram, Damage, Quota, AwaitsSignature, NameTaken, NoCaKey, RotationOpen];
+        sent.into_iter().find(|reason| *reason as u32 == number)
     }
 
-    pub(crate) fn among(possible: &[Reason], because: &str) -> Option<Reason> {
-        possible.iter().copied().find(|reason| reason.is_in(because))
-    }
-
-    /// Zero for none.
     pub(crate) fn number(reason: Option<Reason>) -> u32 {
         reason.map_or(0, |reason| reason as u32)
     }
+}
 
-    /// Makes a received text show the reason with this number, however its sender has worded it.
-    pub(crate) fn add_to(because: &mut String, number: u32) {
-        if let Some(reason) = Reason::ALL.into_iter().find(|reason| *reason as u32 == number && !reason.is_in(because))
-        {
-            *because = format!("{}: {because}", reason.words().trim_end_matches(": "));
-        }
+/// No code reads the text.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Explanation {
+    pub text: String,
+    /// None if the kind of the refusal says all that a program can act on.
+    pub reason: Option<Reason>,
+}
+
+impl Explanation {
+    pub fn is(&self, reason: Reason) -> bool {
+        self.reason == Some(reason)
+    }
+
+    /// Whether a certificate is valid except for its time.
+    pub fn is_about_time(&self) -> bool {
+        matches!(self.reason, Some(Reason::Expired | Reason::Clocks))
+    }
+
+    /// The same reason, with words before its text.
+    #[must_use]
+    pub fn after(&self, words: &str) -> Explanation {
+        Explanation { text: format!("{words}{}", self.text), reason: self.reason }
     }
 }
 
-impl Refused {
-    /// None if the variant says all that a program can act on.
-    pub fn reason(&self) -> Option<Reason> {
-        use Reason::{AwaitsSignature, Damage, Memory, NoProgram, Quota};
-        match self {
-            Refused::Unavailable { because } => Reason::among(&[Memory, NoProgram, Damage, AwaitsSignature], because),
-            Refused::Denied { because } => Reason::among(&[Quota], because),
-            _ => None,
-        }
+impl From<String> for Explanation {
+    fn from(text: String) -> Explanation {
+        Explanation { text, reason: None }
     }
 }
+
+impl From<&str> for Explanation {
+    fn from(text: &str) -> Explanation {
+        text.to_owned().into()
+    }
+}
+
+impl fmt::Display for Explanation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl Error for Explanation {}

@@ -130,7 +130,7 @@ impl RequestReader {
         let body = buffer.split_to(length as usize - ID_BYTES).freeze();
         Ok(Some(match decode_ask(body) {
             Ok(ask) => Arrived::Request(Request { id, ask }),
-            Err(because) => Arrived::Refused { id, because: Refused::Invalid { because } },
+            Err(because) => Arrived::Refused { id, because: Refused::Invalid { because: because.into() } },
         }))
     }
 
@@ -194,8 +194,14 @@ fn decode_ask(body: Bytes) -> Result<RequestBody, String> {
 fn decode_answer(body: Bytes) -> Result<Answer, String> {
     let message = ResponseMessage::decode(body).map_err(|error| error.to_string())?;
     let mut answer = message.answer.ok_or(EntryError::UnknownCommand).and_then(Answer::from_message);
-    if let Ok(Answer::Refused(Refused::Unavailable { because } | Refused::Denied { because })) = &mut answer {
-        Reason::add_to(because, message.reason);
+    if let Ok(Answer::Refused(
+        Refused::Unavailable { because }
+        | Refused::Invalid { because }
+        | Refused::Denied { because }
+        | Refused::Unchanged { because, .. },
+    )) = &mut answer
+    {
+        because.reason = Reason::of_number(message.reason);
     }
     answer.map_err(|error| unreadable("response", &error))
 }
@@ -380,11 +386,11 @@ mod tests {
             Refused::NotLeader { leader: Some(hint) },
             Refused::Busy,
             Refused::DiskFull,
-            Refused::Unavailable { because: "stopping".to_owned() },
+            Refused::Unavailable { because: "stopping".into() },
             Refused::Unknown,
             Refused::KeyTooLarge { size_bytes: 2, limit_bytes: 1 },
             Refused::ValueTooLarge { size_bytes: 2, limit_bytes: 1 },
-            Refused::Invalid { because: String::new() },
+            Refused::Invalid { because: String::new().into() },
             Refused::Compacted { oldest: Index(7) },
         ];
         let mut answers: Vec<Answer> = outcomes()
@@ -438,19 +444,15 @@ mod tests {
     }
 
     #[test]
-    fn the_reason_of_a_refusal_arrives_from_older_nodes_and_whatever_its_text() {
-        let refusal = |text: &str| Answer::Refused(Refused::Unavailable { because: text.to_owned() });
+    fn the_reason_of_a_refusal_travels_as_a_number_whatever_its_text() {
         let mut sent = BytesMut::new();
-        encode_response(Response { id: 1, answer: refusal("not enough memory: n1") }, &mut sent);
-        assert_eq!(ResponseMessage::decode(&sent[FRAME_LENGTH_BYTES + ID_BYTES..]).unwrap().reason, 1);
-        let memory = Some(Reason::Memory);
-        for (text, reason, expected) in
-            [("not enough memory: n1", 0, memory), ("n1 is full", 1, memory), ("new", 99, None)]
-        {
-            let message = ResponseMessage { answer: Some(refusal(text).to_message()), reason };
-            let answer = decode_answer(message.encode_to_vec().into()).unwrap();
-            assert!(matches!(answer, Answer::Refused(refused) if refused.reason() == expected));
-        }
+        let answer = Answer::Refused(Refused::Unavailable { because: Reason::Memory.because("n1 is full") });
+        encode_response(Response { id: 1, answer: answer.clone() }, &mut sent);
+        let mut message = ResponseMessage::decode(&sent[FRAME_LENGTH_BYTES + ID_BYTES..]).unwrap();
+        assert_eq!((message.reason, decode_answer(message.encode_to_vec().into())), (1, Ok(answer)));
+        message.reason = 99;
+        let of_later_version = Answer::Refused(Refused::Unavailable { because: "n1 is full".into() });
+        assert_eq!(decode_answer(message.encode_to_vec().into()), Ok(of_later_version));
     }
 
     #[test]

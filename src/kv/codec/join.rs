@@ -7,7 +7,7 @@ use raftctl_raft::{Index, InvitationId, NodeId, StorageId};
 use super::convert::{Convert, convert};
 use super::entry::EntryError;
 use super::messages::{message, one_of};
-use crate::api::{Certified, Reason};
+use crate::api::{Certified, Explanation, Reason};
 
 /// The request of a node that wants to become a member.
 #[derive(Clone, PartialEq, Eq)]
@@ -39,10 +39,10 @@ pub enum JoinAnswer {
     },
     /// Nothing has changed. The request may succeed a little later.
     Later {
-        because: String,
+        because: Explanation,
     },
     Refused {
-        because: String,
+        because: Explanation,
     },
 }
 
@@ -77,8 +77,7 @@ impl JoinRequest {
 impl JoinAnswer {
     pub fn encode(&self) -> Vec<u8> {
         let reason = Reason::number(match self {
-            JoinAnswer::Later { because } => Reason::among(&[Reason::AwaitsSignature], because),
-            JoinAnswer::Refused { because } => Reason::among(&[Reason::NameTaken], because),
+            JoinAnswer::Later { because } | JoinAnswer::Refused { because } => because.reason,
             JoinAnswer::Admitted(_) | JoinAnswer::Elsewhere { .. } => None,
         });
         AnswerMessage { kind: Some(self.clone().to_message()), reason }.encode_to_vec()
@@ -87,20 +86,21 @@ impl JoinAnswer {
     /// # Errors
     /// The bytes are not an answer to a join request.
     pub fn decode(bytes: &[u8]) -> Result<JoinAnswer, EntryError> {
-        let AnswerMessage { mut kind, reason } = AnswerMessage::decode(bytes).map_err(malformed)?;
-        if let Some(AnswerKind::Later(because) | AnswerKind::Refused(because)) = &mut kind {
-            Reason::add_to(because, reason);
-        }
+        let AnswerMessage { kind, reason } = AnswerMessage::decode(bytes).map_err(malformed)?;
         let unknown = || EntryError::Malformed("the answer is not known to this version".to_owned());
-        JoinAnswer::from_message(kind.ok_or_else(unknown)?)
+        let mut answer = JoinAnswer::from_message(kind.ok_or_else(unknown)?)?;
+        if let JoinAnswer::Later { because } | JoinAnswer::Refused { because } = &mut answer {
+            because.reason = Reason::of_number(reason);
+        }
+        Ok(answer)
     }
 }
 
 convert! { JoinAnswer = AnswerKind {
     [admitted] (JoinAnswer::Admitted(admitted)) = (AnswerKind::Admitted(admitted)),
     (JoinAnswer::Elsewhere { address }) = (AnswerKind::Elsewhere(address)),
-    (JoinAnswer::Later { because }) = (AnswerKind::Later(because)),
-    (JoinAnswer::Refused { because }) = (AnswerKind::Refused(because)),
+    [because] (JoinAnswer::Later { because }) = (AnswerKind::Later(because)),
+    [because] (JoinAnswer::Refused { because }) = (AnswerKind::Refused(because)),
 } }
 
 convert! { Admitted = AdmittedMessage {
@@ -195,8 +195,8 @@ mod tests {
                 is_key_external: true,
             }),
             JoinAnswer::Elsewhere { address: "h:2".to_owned() },
-            JoinAnswer::Later { because: because.clone() },
-            JoinAnswer::Refused { because },
+            JoinAnswer::Later { because: because.clone().into() },
+            JoinAnswer::Refused { because: because.into() },
         ];
         for answer in answers {
             assert_eq!(JoinAnswer::decode(&answer.encode()), Ok(answer));

@@ -18,6 +18,17 @@ pub enum UnitError {
     TooLarge { text: String },
 }
 
+impl UnitError {
+    /// The valid text that the user has probably meant.
+    pub fn meant(&self) -> Option<String> {
+        match self {
+            UnitError::UnitMissing { text, guess } => Some(format!("{text}{guess}")),
+            UnitError::Meant { meant, .. } => Some(meant.clone()),
+            UnitError::NotUnderstood { .. } | UnitError::TooLarge { .. } => None,
+        }
+    }
+}
+
 /// A span of time with its unit, which is required: `500ms`, `2s`, `1m30s`, `1.5s`. Units: `us ms s m h d`.
 pub fn parse_duration(text: &str) -> Result<Duration, UnitError> {
     let not_understood = || match meant(text, duration_unit_meant) {

@@ -216,7 +216,7 @@ impl<'a> Service<'a> {
         let mut report = ArchiverReport::new(&before.facts.address);
         let keys = self.access.as_ref().and_then(|access| access.key.as_ref());
         report.facts.key_id = keys.and_then(|keys| keys.ids().into_iter().next()).or(before.facts.key_id);
-        report.error = error.map(|error| (error.to_string(), error.fix().to_owned()));
+        report.error = error.map(|error| (error.to_string(), error.fix()));
         if let Some(Session { archiver, expiry, rivals, .. }) = &self.session {
             let (spans, head, facts) = (archiver.spans(), archiver.head(), &mut report.facts);
             facts.from_ms = spans.first().map(|span| span.from_ms);
@@ -225,7 +225,7 @@ impl<'a> Service<'a> {
             let age_ms = head.checked_ms.or(facts.from_ms).map_or(0, |at| wall_ms().saturating_sub(at));
             if age_ms > millis(self.verification_time_max()) {
                 let fix = "wait for it if the cluster was stopped; otherwise check the speed of the store";
-                report.error.get_or_insert(("its verification is overdue".to_owned(), fix.to_owned()));
+                report.error.get_or_insert(("its verification is overdue".to_owned(), fix.to_owned().into()));
             }
             let age = archiver.seen_ms().map(|seen_ms| Duration::from_millis(wall_ms().abs_diff(seen_ms)));
             report.rivalry.clone_from(&rivals.problem);

@@ -6,6 +6,7 @@ use raftctl_archive::access::Access;
 use raftctl_archive::rules::lineage::{Family, FolderFacts};
 use raftctl_archive::rules::{ArchiveError, lineage};
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_raft::{ClusterId, Index};
 use raftctl_transport::identity::KeepRequest;
@@ -110,14 +111,16 @@ fn judge(folders: &[FolderFacts], id: ClusterId) -> Option<Problem> {
         "another archive has writes that this cluster lacks"
     };
     let keep = match own.deployment() {
-        None => "raftctl snapshot keep-cluster FILE".to_owned(),
-        place => format!("set the chart's value `archive: {}`", family.approval(id, true, place)),
+        None => Advice::from(raftctl("snapshot keep-cluster").with("FILE")),
+        place => format!("set the chart's value `archive: {}`", family.approval(id, true, place)).into(),
     };
     let first = if is_drill { "a test restore needs no action" } else { "stop the cluster that is not the right one" };
-    let fix = format!(
-        "{first}; to keep this cluster, and give up the other's writes{}: {keep}; \
-         to continue the other archive, restore it: raftctl explain E0758",
-        revocations(folders, own).unwrap_or_default()
+    let losses = revocations(folders, own).unwrap_or_default();
+    let fix = (
+        format!("{first}; to keep this cluster, and give up the other's writes{losses}: "),
+        keep,
+        "; to continue the other archive, restore it: ",
+        raftctl("explain").with(Code::OtherArchive),
     );
     let message = format!("{what}: {}", listed(rivals.into_iter().map(describe)));
     Some(Problem::new(Code::OtherArchive, Severity::Warning, None, message, fix))

@@ -11,6 +11,7 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::api::{Answer, ClientId, ClientNames, Refused, RequestBody, Response};
 use raftctl_kv::codec::entry::WriteKind;
@@ -101,7 +102,8 @@ impl ClientFaults {
                     format!("client {client} will lose the reply to its next write on purpose")
                 }
             };
-            Problem::new(Code::InjectedFault, Severity::Warning, None, message, "raftctl cluster heal")
+            let problem = Problem::new(Code::InjectedFault, Severity::Warning, None, message, raftctl("cluster heal"));
+            Problem { client: Some(client.clone()), ..problem }
         };
         self.lock().present.iter().map(problem).collect()
     }
@@ -162,7 +164,7 @@ impl EventLoop {
             Some(_) => self.read_client_faults().map_err(|error| format!("cannot use the faults of clients: {error}")),
         };
         let json = result.map(|()| serde_json::to_vec(&self.client_names()).expect("names are plain data"));
-        self.answer_about_clients(client, id, json.map_err(|because| Refused::Invalid { because }));
+        self.answer_about_clients(client, id, json.map_err(|because| Refused::Invalid { because: because.into() }));
     }
 
     fn client_names(&self) -> ClientNames {

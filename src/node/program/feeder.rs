@@ -368,9 +368,9 @@ impl Feeder {
         let had_problem = self.calls.problem().is_some();
         self.calls.add(*index, &lines[begin..]);
         if let Some(problem) = self.calls.problem().filter(|_| !had_problem) {
-            self.log.problem(
+            self.log.about_program(
                 Level::Error,
-                Code::ProgramDown,
+                Some(Code::ProgramDown),
                 &format!("the program cannot be restarted until it has saved its state: {problem}"),
             );
         }
@@ -706,7 +706,7 @@ impl Feeder {
             return self.report_down(format!("it exited before it read a line: {because}"));
         }
         let what = format!("the program exited: {because}{at}; it will be restarted");
-        self.log.problem(Level::Warn, Code::ProgramDown, &what);
+        self.log.about_program(Level::Warn, Some(Code::ProgramDown), &what);
         let single_call = self.trouble.single_call.take();
         self.trouble.failed_repeats = if has_repeated { 0 } else { self.trouble.failed_repeats + 1 };
         if self.trouble.failed_repeats >= TRIES_MAX {
@@ -730,7 +730,11 @@ impl Feeder {
     }
 
     fn report_down(&mut self, because: String) {
-        self.log.problem(Level::Error, Code::ProgramDown, &format!("the program does not start: {because}"));
+        self.log.about_program(
+            Level::Error,
+            Some(Code::ProgramDown),
+            &format!("the program does not start: {because}"),
+        );
         self.next_start = Instant::now() + self.pause;
         self.trouble.is_down = true;
         self.report(Input::ProgramDown(Some(because)));

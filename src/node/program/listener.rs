@@ -116,7 +116,11 @@ impl Listener {
                 _ => state.is_loading = false,
             }
         } else if !state.assign(id, answer, line) {
-            self.log.line(Level::Warn, &format!("the program printed, without a call: {}", quoted(line)));
+            self.log.about_program(
+                Level::Warn,
+                None,
+                &format!("the program printed, without a call: {}", quoted(line)),
+            );
         }
     }
 
@@ -198,7 +202,7 @@ pub fn log_stderr(stderr: Box<dyn Read + Send>, shared: &Shared, process: u64, l
             Ok(0) | Err(_) => return,
             Ok(_) => {
                 let text = quoted(line.trim_ascii_end());
-                log.line(Level::Info, &format!("the program says: {text}"));
+                log.about_program(Level::Info, None, &format!("the program says: {text}"));
                 let mut state = shared.lock();
                 // Skips lines without letters: Python underlines code with them.
                 if state.process == process && text.chars().any(char::is_alphanumeric) {

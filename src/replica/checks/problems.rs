@@ -1,6 +1,7 @@
 //! What a node reports about its checks and repairs.
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_kv::api::CheckFacts;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::codec::checks::{REPAIRS_MAX, is_recent_repair};
@@ -12,11 +13,13 @@ use super::repair::{Stage, Wrong};
 /// Number of intervals in which a majority usually decides about a difference.
 const DECISION_INTERVALS: u32 = 3;
 
-const SAVE_FIRST: &str = "save a backup before any restart, then see: raftctl explain E0763";
+fn save_first() -> Advice {
+    ("save a backup before any restart, then see: ", raftctl("explain").with(Code::StateUnverified)).into()
+}
 
 fn no_good_state(name: &str) -> Problem {
     let message = format!("{name} knows no voter with a good state, so its backups are unverified");
-    Problem::new(Code::StateUnverified, Severity::Warning, Some(name), message, SAVE_FIRST)
+    Problem::new(Code::StateUnverified, Severity::Warning, Some(name), message, save_first())
 }
 
 impl Checks {
@@ -69,16 +72,26 @@ impl Checks {
             Stage::Forbidden => "`on_corruption: refuse` forbids a repair".to_owned(),
         };
         let fix = if self.needs_replacement(core) {
-            "test the memory of its machine, then replace the node: raftctl cluster up FILE; \
-             without a cluster file: raftctl explain E0761"
+            Advice::from((
+                "test the memory of its machine, then replace the node: ",
+                raftctl("cluster up").with_cluster_file(),
+                "; without a cluster file: ",
+                raftctl("explain").with(Code::StateDamaged),
+            ))
         } else if self.record.reproduced {
-            "keep all data directories, because this node may be the right one: raftctl explain E0708"
+            Advice::from((
+                "keep all data directories, because this node may be the right one: ",
+                raftctl("explain").with(Code::ReplicasDiffer),
+            ))
         } else if wrong.is_best_left {
-            SAVE_FIRST
+            save_first()
         } else if wrong.is_stuck() {
-            "no other voter is known to have a good state: raftctl explain E0761"
+            Advice::from((
+                "no other voter is known to have a good state: ",
+                raftctl("explain").with(Code::StateDamaged),
+            ))
         } else {
-            "wait for the repair; if it does not end, start the other voters with the same version"
+            "wait for the repair; if it does not end, start the other voters with the same version".into()
         };
         let message = format!("{name} serves nothing, because {cause}; {progress}");
         Problem::new(Code::StateDamaged, Severity::Error, Some(name), message, fix)
@@ -98,7 +111,7 @@ impl Checks {
         let (others, _) = self.peers.differing.as_ref().filter(|(_, since)| is_overdue(*since))?;
         let others: Vec<String> = others.iter().map(|id| core.config().name_of(*id)).collect();
         let message = format!("{name} has another state than {}, and no majority has decided", others.join(" and "));
-        let fix = "start all voters; if they all run: raftctl explain E0708";
+        let fix = ("start all voters; if they all run: ", raftctl("explain").with(Code::ReplicasDiffer));
         Some(Problem::new(Code::ReplicasDiffer, Severity::Error, Some(name), message, fix))
     }
 }

@@ -128,7 +128,7 @@ impl Clients {
             let scans = built.scans.drain().map(|scan| (scan.client, scan.request));
             let watches = built.watches.drain().map(|due| (due.watch.client, due.watch.request));
             for (client, request) in built.answers.requests().chain(scans).chain(watches) {
-                answers.refuse(client, request, Refused::Unavailable { because: because.clone() });
+                answers.refuse(client, request, Refused::Unavailable { because: because.clone().into() });
             }
             return;
         }

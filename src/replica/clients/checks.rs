@@ -37,7 +37,7 @@ impl Clients {
             return Err(Refused::NotLeader { leader: answers::hint(core.config(), core.leader()) });
         }
         if members.is_handing_over() {
-            return Err(Refused::Unavailable { because: "this node is stopping".to_owned() });
+            return Err(Refused::Unavailable { because: "this node is stopping".into() });
         }
         let count = self.writes.len() + self.submissions.len();
         let has_room = if members.lacks_room_for(command, count, core) { Err(Refused::DiskFull) } else { Ok(()) };
@@ -60,9 +60,9 @@ impl Clients {
         if let Some(call) = plain_call(command) {
             return check_plain_call(call, core, members, program).map(|()| None);
         }
-        let write = decode_command(command).map_err(|error| Refused::Invalid { because: error.to_string() })?;
+        let write = decode_command(command).map_err(|error| Refused::Invalid { because: error.to_string().into() })?;
         if write.elapsed_ms() > 0 {
-            return Err(Refused::Invalid { because: "only a leader sets the log time".to_owned() });
+            return Err(Refused::Invalid { because: "only a leader sets the log time".into() });
         }
         let (needed, what) = match &write {
             LoggedWrite::Update(write) => {
@@ -77,10 +77,10 @@ impl Clients {
         };
         let version = core.config().entry_version;
         if version < needed {
-            return Err(Refused::Unavailable { because: members.too_old(what, core) });
+            return Err(Refused::Unavailable { because: members.too_old(what, core).into() });
         }
         if version < ENTRY_VERSION_OF_USERS && user_of(command).is_some() {
-            return Err(Refused::Unavailable { because: members.too_old("users and passwords", core) });
+            return Err(Refused::Unavailable { because: members.too_old("users and passwords", core).into() });
         }
         let known = write.session().and_then(|tag| machine.answer(tag));
         if known.is_none() && write.call().is_some() {
@@ -96,7 +96,7 @@ fn needed_version(request: &StoreRequest) -> Result<(u16, &'static str), Refused
         StoreRequest::Call { .. } => (ENTRY_VERSION_OF_CALLS, "calls of a program"),
         StoreRequest::Decide(_) => {
             let because = "only leaders decide about copies of the program".to_owned();
-            return Err(Refused::Invalid { because });
+            return Err(Refused::Invalid { because: because.into() });
         }
         StoreRequest::ChangeUsers(_) => (ENTRY_VERSION_OF_USERS, "users and passwords"),
         StoreRequest::Txn(txn) if txn.has_long_lists() => {
@@ -115,7 +115,7 @@ fn stored_answer(command: &[u8], machine: &StateMachine) -> Option<Written> {
 fn check_plain_call(call: &[u8], core: &Core, members: &Members, program: &Program) -> Result<(), Refused> {
     check_call(call, members.settings().max_value_size)?;
     if core.config().entry_version < ENTRY_VERSION_OF_CALLS {
-        return Err(Refused::Unavailable { because: members.too_old("calls of a program", core) });
+        return Err(Refused::Unavailable { because: members.too_old("calls of a program", core).into() });
     }
     program.check_call()
 }

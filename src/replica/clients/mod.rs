@@ -118,7 +118,7 @@ impl Clients {
         answers: &mut Answers,
     ) {
         for read in self.reads.take_unapplied(applied, except) {
-            answers.refuse(read.client, read.request, Refused::Unavailable { because: because.to_owned() });
+            answers.refuse(read.client, read.request, Refused::Unavailable { because: because.into() });
         }
     }
 
@@ -148,7 +148,7 @@ impl Clients {
 
     pub(crate) fn refuse_reads_and_watches(&mut self, because: &str, answers: &mut Answers) {
         for read in self.reads.take_all().into_iter().chain(self.long_scans.drain()) {
-            answers.refuse(read.client, read.request, Refused::Unavailable { because: because.to_owned() });
+            answers.refuse(read.client, read.request, Refused::Unavailable { because: because.into() });
         }
         self.watches.refuse_all(because, answers);
         self.in_batch.refusal = Some(because.to_owned());

@@ -122,7 +122,7 @@ impl Clients {
                 }
                 index => format!("this node did not apply entry {index} within {within_ms} ms"),
             };
-            answers.give(read.client, read.request, Answer::Refused(Refused::Unavailable { because }));
+            answers.give(read.client, read.request, Answer::Refused(Refused::Unavailable { because: because.into() }));
         }
     }
 

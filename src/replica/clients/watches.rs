@@ -471,7 +471,7 @@ fn compacted(forgotten_to: u64) -> Answer {
 }
 
 fn unavailable(because: &str) -> Refused {
-    Refused::Unavailable { because: because.to_owned() }
+    Refused::Unavailable { because: because.into() }
 }
 
 fn watched(keys: &Keys) -> Watched<'_> {

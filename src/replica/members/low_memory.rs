@@ -13,9 +13,9 @@
 use core::time::Duration;
 
 use raftctl_diagnostic::Code;
+use raftctl_kv::api::Refused;
 use raftctl_kv::api::judgement::spare;
 use raftctl_kv::api::problems::{Problem, Severity};
-use raftctl_kv::api::{MEMORY_REASON, Refused};
 use raftctl_kv::state_machine::StateMachine;
 use raftctl_memory::{MemoryLeft, NewEntry, Verdict, limit_for_state};
 use raftctl_raft::quorum::{halves, reached};
@@ -175,7 +175,7 @@ impl Members {
             Verdict::Grows => "",
             Verdict::ReturnsValues => "; a write cannot return many values now, so delete without the previous values",
         };
-        Err(Refused::Unavailable { because: format!("{MEMORY_REASON}{because}{advice}") })
+        Err(Refused::without_memory(format_args!("{because}{advice}")))
     }
 
     /// The room that is left for small writes during a transient shortage. None for a lasting one.
@@ -308,7 +308,7 @@ mod tests {
             Some(Answer::Refused(refused @ Refused::Unavailable { .. })) => {
                 assert_eq!(refused.code(), "E0522");
                 let Refused::Unavailable { because } = refused else { unreachable!("it was just matched") };
-                Some(because)
+                Some(because.text)
             }
             answer => {
                 assert!(matches!(answer, Some(Answer::Written { .. })), "{answer:?}");
@@ -355,7 +355,7 @@ mod tests {
         let (now, replica) = (world.now, world.replica(leader));
         let problem =
             replica.members().peers_memory_problem(now, replica.core(), replica.machine()).expect("it is behind");
-        assert!(problem.fix.starts_with("give each node at least 86 MiB"), "{problem:?}");
+        assert!(problem.fix.to_string().starts_with("give each node at least 86 MiB"), "{problem:?}");
         assert_eq!(problem.severity, Severity::Warning, "the cluster accepts writes");
         assert!(world.replica(follower).map().get(b"k").is_none());
         world.pass(3 * SECOND);

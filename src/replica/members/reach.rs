@@ -7,6 +7,7 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::raftctl;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::codec::contacts::{Contact, ProgramReport, WitnessReport};
 use raftctl_raft::{Core, NodeId, Time, WitnessId, WitnessSeen};
@@ -155,7 +156,10 @@ impl Members {
             let address = self.contact_reports.address_of(id).filter(|_| !missed.is_empty())?;
             let severity = if self.is_out_of_reach(id, core) { Severity::Warning } else { Severity::Info };
             let message = format!("{missed} cannot reach {0} at {address}, the address that {0} advertises", name(id));
-            let fix = "allow UDP to that address, or start it with one that others can reach: raftctl node --advertise HOST:PORT";
+            let fix = (
+                "allow UDP to that address, or start it with one that others can reach: ",
+                raftctl("node").with("--advertise HOST:PORT"),
+            );
             Some(Problem::new(Code::AddressUnreachable, severity, Some(&name(id)), message, fix))
         };
         config.members.iter().filter_map(|member| problem(member.id)).collect()

@@ -294,7 +294,7 @@ impl Members {
         let config = core.config();
         if matches!(change, MemberChange::Trust(_)) {
             return match config.entry_version < ENTRY_VERSION_OF_TRUST {
-                true => Err(Refused::Unavailable { because: self.too_old("invitations", core) }),
+                true => Err(Refused::Unavailable { because: self.too_old("invitations", core).into() }),
                 false => Ok(()),
             };
         }
@@ -306,7 +306,7 @@ impl Members {
                     heard >= majority(voters.len()) || core.alone().is_some_and(|alone| is_pair_with(voters, alone));
                 if !voters.is_empty() && !is_enough {
                     let because = format!("only {heard} of its {} voters would be reachable", voters.len());
-                    return Err(Refused::Unchanged { problem: ChangeProblem::QuorumLost, because });
+                    return Err(Refused::Unchanged { problem: ChangeProblem::QuorumLost, because: because.into() });
                 }
             }
         }
@@ -324,7 +324,7 @@ impl Members {
         let config = core.config();
         if config.entry_version < ENTRY_VERSION_OF_WITNESS {
             let because = format!("{}; upgrade raftctl there, and restart them", self.too_old("a witness", core));
-            return Err(Refused::Invalid { because });
+            return Err(Refused::Invalid { because: because.into() });
         }
         let other = config.voters.iter().find(|id| config.is_pair_with_witness() && **id != core.id());
         let (other, state) = match other {
@@ -334,7 +334,7 @@ impl Members {
         };
         let (other, own) = (config.name_of(*other), config.name_of(core.id()));
         let because = format!("{other} {state}, and without the current witness {own} could not continue alone");
-        Err(Refused::Unchanged { problem: ChangeProblem::QuorumLost, because })
+        Err(Refused::Unchanged { problem: ChangeProblem::QuorumLost, because: because.into() })
     }
 
     /// Checks whether the declared clients can change now.
@@ -346,7 +346,7 @@ impl Members {
             return Err(Refused::NotLeader { leader: answers::hint(core.config(), core.leader()) });
         }
         if core.config().entry_version < version {
-            return Err(Refused::Invalid { because: self.too_old(what, core) });
+            return Err(Refused::Invalid { because: self.too_old(what, core).into() });
         }
         Ok(())
     }
@@ -543,7 +543,7 @@ mod tests {
             world.replica(leader).may_change_witness(now)
         };
         let Err(Refused::Invalid { because }) = judged(&mut world) else { panic!("n{other} would drop it") };
-        assert!(because.starts_with("not all members support a witness yet: n1 n2; upgrade"), "{because}");
+        assert!(because.text.starts_with("not all members support a witness yet: n1 n2; upgrade"), "{because}");
         for id in 1..=2 {
             introduce(&mut world, leader, id, "", ENTRY_VERSION_OF_WITNESS);
         }

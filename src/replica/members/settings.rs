@@ -185,7 +185,7 @@ impl Members {
         } else {
             return Ok(());
         };
-        Err(Refused::Unavailable { because: self.too_old(because, core) })
+        Err(Refused::Unavailable { because: self.too_old(because, core).into() })
     }
 }
 

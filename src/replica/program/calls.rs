@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use bytes::BytesMut;
-use raftctl_kv::api::{ClientId, NO_PROGRAM, Refused};
+use raftctl_kv::api::{ClientId, Refused};
 use raftctl_kv::codec::RecordHeader;
 use raftctl_kv::state_machine::calls::seed_of_call;
 use raftctl_kv::state_machine::{ProgramAnswer, Written};
@@ -113,14 +113,14 @@ impl Program {
     /// Whether the leader can take another call.
     pub(crate) fn check_call(&self) -> Result<(), Refused> {
         if !self.is_run {
-            return Err(Refused::Unavailable { because: NO_PROGRAM.to_owned() });
+            return Err(Refused::without_program());
         }
         if let Some(call) = self.held.overdue().filter(|_| self.copy.blocked_because().is_none()) {
             let because = format!("too few copies of the program have run call {call}");
-            return Err(Refused::Unavailable { because });
+            return Err(Refused::Unavailable { because: because.into() });
         }
         match self.copy.blocked_because() {
-            Some(because) => Err(Refused::Unavailable { because: because.to_owned() }),
+            Some(because) => Err(Refused::Unavailable { because: because.into() }),
             None if self.is_full() => Err(Refused::Busy),
             None => Ok(()),
         }

@@ -158,7 +158,7 @@ impl Program {
                 image.machine.set_program(Some(Arc::new(state)));
                 snapshots.write(meta, image);
             }
-            Err(because) => snapshots.fail(now, format!("the program did not save its state: {because}"), out),
+            Err(because) => snapshots.fail(now, format!("the program did not save its state: {because}").into(), out),
         }
     }
 

@@ -96,7 +96,10 @@ fn a_call_that_a_silent_leader_may_have_answered_is_not_skipped() {
     let next = programs.leader();
     assert!(!programs.has_seen(next, |event| matches!(event, Event::CallSkipped { .. })));
     let problems = programs.world.replica(next).program_problems();
-    assert!(problems.iter().any(|problem| problem.fix.contains(&format!("start n{leader}"))), "{problems:?}");
+    assert!(
+        problems.iter().any(|problem| problem.fix.to_string().contains(&format!("start n{leader}"))),
+        "{problems:?}"
+    );
     programs.start(leader);
     programs.pass(Duration::from_secs(10));
     programs.assert_all_have_run(&["a", "die"]);

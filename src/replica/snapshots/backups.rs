@@ -6,7 +6,7 @@
 //! new one.
 
 use bytes::Bytes;
-use raftctl_kv::api::{Answer, ClientId, Refused, SNAPSHOT_PART_BYTES_MAX};
+use raftctl_kv::api::{Answer, ClientId, Explanation, Refused, SNAPSHOT_PART_BYTES_MAX};
 use raftctl_raft::{Core, Index, SnapshotId, SnapshotMeta};
 
 use super::{SnapshotJob, Snapshots};
@@ -80,9 +80,10 @@ impl Snapshots {
     }
 
     /// Refuses the clients that wait for a snapshot, because this node could not take one. They can ask another node.
-    pub(crate) fn refuse_backups(&mut self, because: &str, answers: &mut Answers) {
+    pub(crate) fn refuse_backups(&mut self, because: impl Into<Explanation>, answers: &mut Answers) {
+        let because = because.into();
         for Waiting { request, .. } in self.backups.waiting.drain(..) {
-            let because = format!("no snapshot could be taken: {because}");
+            let because = because.after("no snapshot could be taken: ");
             answers.refuse(request.client, request.id, Refused::Unavailable { because });
         }
     }
@@ -103,7 +104,7 @@ impl Snapshots {
         let length = length.min(SNAPSHOT_PART_BYTES_MAX).min(left);
         if length == 0 {
             let because = "the part must begin before the end of the snapshot".to_owned();
-            return Err(Refused::Invalid { because });
+            return Err(Refused::Invalid { because: because.into() });
         }
         let id = out.new_fetch_id();
         self.backups.reading.push(Reading { id, request: ClientRequest { client, id: request }, snapshot });
@@ -143,7 +144,7 @@ impl Reading {
     pub(super) fn answer(self, result: Result<Bytes, String>, answers: &mut Answers) {
         let answer = match result {
             Ok(bytes) => Answer::SnapshotPart(bytes),
-            Err(because) => Answer::Refused(Refused::Unavailable { because }),
+            Err(because) => Answer::Refused(Refused::Unavailable { because: because.into() }),
         };
         answers.give(self.request.client, self.request.id, answer);
     }

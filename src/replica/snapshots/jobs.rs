@@ -3,6 +3,7 @@
 use core::error::Error;
 
 use bytes::Bytes;
+use raftctl_kv::api::{Explanation, Reason};
 use raftctl_kv::codec::snapshot::SnapshotFiles;
 use raftctl_kv::state_machine::{EtcdRevisions, StateMachine};
 use raftctl_raft::{SnapshotId, SnapshotMeta};
@@ -49,7 +50,9 @@ impl SnapshotJob {
                 let Image { machine, settings } = *image;
                 let taken = files.take(&meta, &settings, &machine);
                 let taken = taken.map(|meta| TakenSnapshot { meta, etcd_revisions: machine.named_etcd_revisions() });
-                Input::SnapshotTaken(taken.map_err(failed))
+                Input::SnapshotTaken(
+                    taken.map_err(|error| Explanation { reason: Reason::of_error(&error), text: failed(error) }),
+                )
             }
             SnapshotJob::Fetch { id, snapshot, offset, length } => {
                 Input::ChunkFetched { id, result: files.read(snapshot, offset, length).map_err(failed) }
@@ -81,7 +84,7 @@ impl SnapshotJob {
     /// The answer to a job that could not be done.
     pub fn failed(self, because: String) -> Input {
         match self {
-            SnapshotJob::Take { .. } => Input::SnapshotTaken(Err(because)),
+            SnapshotJob::Take { .. } => Input::SnapshotTaken(Err(because.into())),
             SnapshotJob::Fetch { id, .. } => Input::ChunkFetched { id, result: Err(because) },
             SnapshotJob::Store { meta, .. } => Input::ChunkStored { snapshot: meta.id(), result: Err(because) },
             SnapshotJob::Install { .. } => Input::SnapshotInstalled(Err(because)),

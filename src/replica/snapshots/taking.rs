@@ -2,6 +2,7 @@
 
 use core::time::Duration;
 
+use raftctl_kv::api::Explanation;
 use raftctl_kv::state_machine::StateMachine;
 use raftctl_raft::event::Event;
 use raftctl_raft::{Core, Index, NodeId, SnapshotId, SnapshotMeta, Time};
@@ -321,9 +322,9 @@ impl Snapshots {
 
     /// Notes that the snapshot that was begun could not be written. The next one is due when as much has been applied
     /// again.
-    pub(crate) fn fail(&mut self, now: Time, because: String, out: &mut Out) {
+    pub(crate) fn fail(&mut self, now: Time, because: Explanation, out: &mut Out) {
         let pause = self.taking.note_end(now);
-        self.refuse_backups(&because, &mut out.answers);
-        self.taking.note_write_failure(now, pause, because, &mut out.events);
+        self.refuse_backups(because.clone(), &mut out.answers);
+        self.taking.note_write_failure(now, pause, because.text, &mut out.events);
     }
 }

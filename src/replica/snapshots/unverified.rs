@@ -43,7 +43,7 @@ impl Snapshots {
         self.forget_taking();
         match result {
             Ok(snapshot) => self.backups.offer(snapshot, &mut out.answers),
-            Err(because) => self.refuse_backups(&because, &mut out.answers),
+            Err(because) => self.refuse_backups(because, &mut out.answers),
         }
     }
 }

@@ -86,7 +86,7 @@ impl Replica {
             RequestBody::SnapshotPart { snapshot, .. } => distrusts(snapshot.last.index),
             _ => false,
         };
-        is_refused.then(|| Refused::Unavailable { because: self.reason_to_refuse().to_owned() })
+        is_refused.then(|| Refused::Unavailable { because: self.reason_to_refuse().into() })
     }
 
     fn refuses_backups(&self) -> bool {

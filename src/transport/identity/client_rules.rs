@@ -11,6 +11,8 @@
 //! A certificate of a predecessor counts as one of the cluster's CA, if it was issued before the takeover.
 
 use raftctl_kv::api::clients::KnownClient;
+use raftctl_kv::api::{Explanation, Reason};
+use raftctl_kv::codec::previous_release;
 use raftctl_raft::{ClusterId, Config};
 
 use super::BACKDATE_MINUTES;
@@ -77,6 +79,15 @@ pub enum ClientRefusal {
     OfReplacedCluster,
     #[error("this version cannot read the declared clients")]
     Unreadable,
+}
+
+impl ClientRefusal {
+    /// The text with which the client's connection is closed.
+    pub fn closing_text(&self) -> String {
+        use ClientRefusal::{OlderThanRemoval, Removed, Undeclared};
+        let reason = matches!(self, Removed(_) | OlderThanRemoval(_) | Undeclared(_)).then_some(Reason::Undeclared);
+        previous_release::closing_text(&Explanation { text: self.to_string(), reason })
+    }
 }
 
 impl Holder {

@@ -77,7 +77,7 @@ async fn peers_and_clients_without_a_certificate_are_refused() {
     let (endpoint, _) = stranger(&identity);
     let config = nobody(&identity, b"h3");
     let error = intrude_with(endpoint, config, node.address(), hello(1, ConnectionKind::Client)).await.err();
-    assert_eq!(error.as_ref().and_then(super::close::alert), Some("no common application protocol"));
+    assert_eq!(error.as_ref().and_then(super::close::alert), Some("no common application protocol".into()));
 }
 
 /// Attack: one byte and silence, too many connections, answers that are never read.

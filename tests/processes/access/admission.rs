@@ -92,7 +92,9 @@ fn requests(sender: &Identity, receiver: NodeId) -> Vec<(String, RequestBody)> {
 fn outcome(answer: &Answer) -> &str {
     match answer {
         // Without the name of the sender, so that equal refusals share a line.
-        Answer::Refused(Refused::Denied { because }) => because.split_once(" is ").map_or(because, |(_, rest)| rest),
+        Answer::Refused(Refused::Denied { because }) => {
+            because.text.split_once(" is ").map_or(because.text.as_str(), |(_, rest)| rest)
+        }
         answer => answer.outcome(),
     }
 }

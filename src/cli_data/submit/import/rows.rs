@@ -60,7 +60,7 @@ pub fn ttl_in(line: u64, text: &str) -> Result<Option<Duration>, ReadError> {
                 .unwrap_or(text)
                 .parse()
                 .map_err(|_| invalid("must be a whole number of milliseconds"))?;
-            arguments::ttl(&format!("{millis}ms")).map(Some).map_err(|why| invalid(&why))
+            arguments::ttl(&format!("{millis}ms")).map(Some).map_err(|why| invalid(&why.to_string()))
         }
     }
 }

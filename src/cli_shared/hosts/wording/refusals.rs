@@ -7,7 +7,7 @@ use raftctl_cluster::plan::readiness::PORT_MIN;
 use raftctl_cluster::plan::releases::{Phase, former_binary, phase};
 use raftctl_cluster::plan::site::{Node, Route, Site};
 use raftctl_cluster::quoting::quoted_path;
-use raftctl_diagnostic::advice::{Advice, raftctl, same_command};
+use raftctl_diagnostic::advice::{Advice, raftctl, same_command, shell};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_hosts::site::no_node;
 use raftctl_storage::layout::superseded_file;
@@ -289,7 +289,9 @@ raftctl("cluster status").with("FILE"),
             }
             Some(Goal::File(_)) if self.hosts.cluster_id().is_some() => error.or_try((
                 "if that host is gone for good, take it out of the file, and apply that\n\
-                 to look at the cluster without changing it: raftctl cluster status FILE\n\
+                 to look at the cluster without changing it: ",
+                shell("raftctl cluster status FILE"),
+                "\n\
                  if a majority of the hosts is gone for good: ",
                 raftctl("recover").with_cluster_file(),
             )),

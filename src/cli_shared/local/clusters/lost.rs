@@ -6,7 +6,7 @@ use raftctl_cluster::local::{self, LocalCluster, LocalNode};
 use raftctl_cluster::lost::{self, Loss, LostNode};
 use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::{applied, check, process};
-use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
+use raftctl_diagnostic::advice::{Advice, CommandLine, last_resort, raftctl, shell};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_raft::Config;
 
@@ -85,10 +85,9 @@ fn advice_without_quorum(cluster: &LocalCluster, lost: &[LostNode]) -> Advice {
         _ => {
             let save = format!("raftctl snapshot save rest.snap --from {}", quoted_path(&cluster.directory));
             let remaining = (format!("{put_back}continue with what the disks still have: see `"), recover, "`");
-            let remaining =
-                (remaining, format!("\nif that makes no plan, this saves a backup from their logs: {save}"));
+            let remaining = (remaining, "\nif that makes no plan, this saves a backup from their logs: ", shell(save));
             let again = "\nonly if no node has data left, create the cluster again from a backup: ";
-            (remaining, again, recreation(cluster)).into()
+            (remaining, again, last_resort(recreation(cluster))).into()
         }
     }
 }
@@ -160,7 +159,7 @@ pub fn no_nodes(cluster: &LocalCluster) -> Result<Failure, Failure> {
             "put the directories back if they were moved\nif members run on other machines, see `",
             raftctl("join").with("--help"),
             "`\nonly if no node has data left, create the cluster again from a backup: ",
-            recreation(cluster),
+            last_resort(recreation(cluster)),
         )))
 }
 

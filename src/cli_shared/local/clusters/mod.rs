@@ -27,7 +27,7 @@ use raftctl_cluster::quoting::quoted_path;
 use raftctl_cluster::start::StartError;
 use raftctl_cluster::stop::{self};
 use raftctl_cluster::{applied, damage, make, settle, start};
-use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::{Advice, raftctl, shell};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_storage::layout::{self, NodeFile};
 
@@ -208,7 +208,7 @@ fn program_advice(node: &LocalNode) -> Advice {
             let names = raftctl("cluster up").with("-d --program 'COMMAND' --cluster").with(cluster);
             let names = names.with(options_beside_program(&cluster_of(&node.directory)));
             let aside = format!("mv {} {}", quoted_path(&place), quoted_path(&place.with_extension("damaged")));
-            (aside, ", then specify the program again: ", names).into()
+            (shell(aside), ", then specify the program again: ", names).into()
         }
     }
 }

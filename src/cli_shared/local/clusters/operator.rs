@@ -272,7 +272,7 @@ fn node_needed(node: &str, report: &ClusterView) -> Failure {
     };
     let fix: Advice = match report.problems.first() {
         Some(problem) if judgement.voters.len() > 2 || doubts.is_some() => {
-            format!("{}: {}", problem.message, problem.fix).into()
+            (format!("{}: ", problem.message), &problem.fix).into()
         }
         _ => {
             let text = "without --rolling, all nodes restart together, and writes wait until they are back";

@@ -13,7 +13,8 @@ use super::messages::{
     TransactionRejectedMessage, TransferMessage, ValueMessage, WatchKeys, WatchMessage, WrittenMessage,
 };
 use crate::api::{
-    Answer, Consistency, Keys, Query, Refused, RequestBody, SettingsChange, StoryPlace, StoryRequest, WriteTimings,
+    Answer, Consistency, Explanation, Keys, Query, Refused, RequestBody, SettingsChange, StoryPlace, StoryRequest,
+    WriteTimings,
 };
 use crate::codec::EntryError;
 use crate::codec::convert::{Convert, convert};
@@ -172,21 +173,32 @@ convert! { Rejection = RejectedMessage {
     (Rejection::ResultTooLarge { limit_bytes }) = (RejectedMessage { code: 4, size_bytes: 0, limit_bytes }),
 } }
 
+/// The reason has a field of its own in the outer message.
+impl Convert<String> for Explanation {
+    fn to_message(self) -> String {
+        self.text
+    }
+
+    fn from_message(text: String) -> Result<Explanation, EntryError> {
+        Ok(text.into())
+    }
+}
+
 convert! { Refused = RefusedKind {
     [leader] (Refused::NotLeader { leader }) = (RefusedKind::NotLeader(NotLeaderMessage { leader })),
     (Refused::Busy) = (RefusedKind::Busy(Empty {})),
-    (Refused::Unavailable { because }) = (RefusedKind::Unavailable(because)),
+    [because] (Refused::Unavailable { because }) = (RefusedKind::Unavailable(because)),
     (Refused::Unknown) = (RefusedKind::Unknown(Empty {})),
     (Refused::KeyTooLarge { size_bytes, limit_bytes })
         = (RefusedKind::KeyTooLarge(SizeMessage { size_bytes, limit_bytes })),
     (Refused::ValueTooLarge { size_bytes, limit_bytes })
         = (RefusedKind::ValueTooLarge(SizeMessage { size_bytes, limit_bytes })),
-    (Refused::Invalid { because }) = (RefusedKind::Invalid(because)),
+    [because] (Refused::Invalid { because }) = (RefusedKind::Invalid(because)),
     (Refused::Discarded) = (RefusedKind::Discarded(Empty {})),
     (Refused::DiskFull) = (RefusedKind::DiskFull(Empty {})),
     (Refused::SessionExpired { log_time_ms }) = (RefusedKind::SessionExpired(log_time_ms)),
     (Refused::Compacted { oldest: Index(oldest) }) = (RefusedKind::Compacted(oldest)),
-    (Refused::Denied { because }) = (RefusedKind::Denied(because)),
-    [problem] (Refused::Unchanged { problem, because })
+    [because] (Refused::Denied { because }) = (RefusedKind::Denied(because)),
+    [problem because] (Refused::Unchanged { problem, because })
         = (RefusedKind::Unchanged(UnchangedMessage { problem, because })),
 } }

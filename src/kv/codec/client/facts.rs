@@ -1,6 +1,7 @@
 //! The messages for the parts of a status, and for injected faults.
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::Advice;
 use raftctl_raft::NodeId;
 
 use super::messages::LinksMessage;
@@ -8,9 +9,9 @@ use crate::api::problems::{self, Problem, Severity};
 use crate::api::{
     ArchiveFacts, CheckFacts, FaultRequest, InjectedFaults, MemberHealth, OldestState, ProgramFacts, WitnessFacts,
 };
-use crate::codec::EntryError;
 use crate::codec::convert::{Convert, convert};
 use crate::codec::messages::message;
+use crate::codec::{EntryError, previous_release};
 
 message! { ProgramFacts = ProgramFactsMessage {
     is_starting: bool = 1,
@@ -131,22 +132,43 @@ message! { ProblemMessage {
     since: string optional = 4,
     message: string = 5,
     fix: string = 6,
+    /// The parts of `fix`, as JSON.
+    advice: bytes = 7,
 } }
 
 impl Convert<ProblemMessage> for Problem {
     fn to_message(self) -> ProblemMessage {
         let severity = self.sent_severity();
         let Problem { code, node, since, message, fix, .. } = self;
-        ProblemMessage { code: code.as_str().to_owned(), severity: severity.to_message(), node, since, message, fix }
+        let (advice, fix) = (serde_json::to_vec(&fix.0).expect("advice is plain data"), fix.to_string());
+        ProblemMessage {
+            code: code.as_str().to_owned(),
+            severity: severity.to_message(),
+            node,
+            since,
+            message,
+            fix,
+            advice,
+        }
     }
 
     /// A later version may report problems whose codes this version does not know.
     fn from_message(message: ProblemMessage) -> Result<Problem, EntryError> {
-        let ProblemMessage { code: named, severity, node, since, message, fix } = message;
+        let ProblemMessage { code: named, severity, node, since, message, fix, advice } = message;
+        let fix = serde_json::from_slice(&advice).map_or_else(|_| previous_release::advice_in(&fix), Advice);
         let severity = Severity::from_message(severity)?;
         let known = Code::parse(&named).filter(|code| problems::Policy::of(*code).is_some());
         let message = if known.is_some() { message } else { format!("{named}: {message}") };
-        Ok(Problem { code: known.unwrap_or(Code::UnknownProblem), severity, node, since, message, fix, commands: None })
+        Ok(Problem {
+            code: known.unwrap_or(Code::UnknownProblem),
+            severity,
+            node,
+            since,
+            message,
+            fix,
+            commands: None,
+            client: None,
+        })
     }
 }
 

@@ -191,7 +191,7 @@ async fn send_empty(client: &mut Client, tag: SessionTag, timeout: Duration) -> 
         let left = deadline.saturating_duration_since(Instant::now());
         match client.call(RequestBody::Write(write.clone()), Aim::Leader, left).await.map(|reply| reply.answer) {
             Ok(Answer::Written { revision, outcome, .. }) => return Ok(judge(revision, &outcome)),
-            Ok(_) => return Err(ClientError::Invalid { because: "the write got an unexpected response".to_owned() }),
+            Ok(_) => return Err(ClientError::Invalid { because: "the write got an unexpected response".into() }),
             // The client does not know of the tag, which makes another attempt safe.
             Err(ClientError::Unknown(Cause::LeadershipLost { .. } | Cause::ConnectionLost { .. }))
                 if Instant::now() < deadline => {}
