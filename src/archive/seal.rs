@@ -5,6 +5,7 @@
 
 use core::fmt::Display;
 
+use data_encoding::HEXLOWER;
 use raftctl_raft::ClusterId;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce};
 use ring::rand::{SecureRandom as _, SystemRandom};
@@ -47,7 +48,7 @@ impl Keys {
 }
 
 fn id_text(id: &[u8]) -> String {
-    id.iter().take(4).map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(&id[..id.len().min(4)])
 }
 
 /// The short name of the key of an object; none unless it is encrypted.

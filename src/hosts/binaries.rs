@@ -5,6 +5,7 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
+use data_encoding::HEXLOWER;
 use raftctl_diagnostic::{Code, Failure};
 use ring::digest::{Context as Digest, SHA256};
 
@@ -83,7 +84,7 @@ impl Binaries {
         !self.given.is_empty()
     }
 
-    /// The binaries that may serve as the agent on this platform, the best first. One of `--binary` may be too old.
+    /// The binaries that may serve as the agent on this platform, the best first.
     pub fn agents(&self, platform: &str) -> Vec<&LocalBinary> {
         let all = std::iter::once(&self.own).chain(&self.given);
         all.filter(|one| one.platform.as_deref() == Some(platform)).collect()
@@ -130,7 +131,7 @@ pub fn hash_of_file(file: &File) -> io::Result<String> {
         digest.update(piece);
         Ok(())
     })?;
-    Ok(digest.finish().as_ref()[..HASH_BYTES].iter().map(|byte| format!("{byte:02x}")).collect())
+    Ok(HEXLOWER.encode(&digest.finish().as_ref()[..HASH_BYTES]))
 }
 
 /// Whether this text can be the name of a binary.

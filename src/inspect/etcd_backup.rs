@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 
+use data_encoding::HEXLOWER;
 use raftctl_kv::codec::bolt::{BoltError, BoltReader};
 use raftctl_kv::codec::etcd_backup::{self, EtcdBackupError, StoredChange};
 use raftctl_storage::disk::Disk;
@@ -27,7 +28,7 @@ const CHANGES_PER_PASS: u64 = 400_000;
 /// Describes a backup of etcd; none if the file is something else.
 pub(super) fn describe(disk: &dyn Disk, path: &Path, progress: &Progress<'_>) -> io::Result<Option<Finding>> {
     let Some(file) = EtcdFile::open_on(disk, path)? else { return Ok(None) };
-    let sha256 = file.sha256().map(|bytes| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>());
+    let sha256 = file.sha256().map(|bytes| HEXLOWER.encode(bytes.as_ref()));
     let mut finding = Finding::new(path, "etcd-backup", "an etcd backup, for `raftctl cluster up --restore`")
         .fact("file_bytes", file.length_bytes())
         .fact("sha256", sha256);

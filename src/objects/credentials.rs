@@ -5,6 +5,8 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
+use raftctl_kv::codec::text::TextReader;
+
 use crate::StoreError;
 
 /// Maximum size of such a file. A bundle of all public authorities has a fifth of it.
@@ -20,20 +22,17 @@ pub fn unreadable(file: &Path, error: &dyn core::fmt::Display) -> StoreError {
 /// The text of a file, in UTF-8 or UTF-16, without a byte order mark, and with `\n` at the end of lines.
 pub fn text_of(file: &Path) -> Result<String, StoreError> {
     let mut bytes = Vec::new();
-    let read = File::open(file).and_then(|opened| opened.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes));
+    let read =
+        File::open(file).and_then(|opened| TextReader::new(opened).take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes));
     if read.map_err(|error| unreadable(file, &error))? as u64 > FILE_BYTES_MAX {
         return Err(unreadable(file, &"it is larger than 1 MiB"));
     }
-    let wide = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
-        String::from_utf16_lossy(&rest.as_chunks().0.iter().copied().map(unit).collect::<Vec<_>>())
-    };
-    let text = match bytes.as_slice() {
-        [0xff, 0xfe, rest @ ..] => wide(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => wide(rest, u16::from_be_bytes),
-        // Comments may be in another encoding.
-        _ => String::from_utf8_lossy(&bytes).into_owned(),
-    };
-    Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n"))
+    let text = String::from_utf8_lossy(&bytes).replace("\r\n", "\n");
+    // Comments may be in another encoding.
+    if lines(&text).any(|line| line.contains(char::REPLACEMENT_CHARACTER)) {
+        return Err(unreadable(file, &"it is neither UTF-8, nor UTF-16 with a byte order mark"));
+    }
+    Ok(text)
 }
 
 /// The user and the password for etcd. With a `recipient`, the file must have that address as a line.

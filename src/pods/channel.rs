@@ -10,6 +10,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use data_encoding::HEXLOWER;
 use raftctl_net::host_names::addresses_of;
 use raftctl_transport::accept::serve_newest;
 use raftctl_transport::exit_notice;
@@ -185,7 +186,7 @@ async fn asks_for_secret(stream: &TcpStream) -> io::Result<bool> {
 /// The source cannot be read, or the secret is too short.
 pub fn fingerprint(source: impl Read) -> io::Result<String> {
     let tag = hmac::sign(&read_secret(source)?, b"raftctl fingerprint 1");
-    Ok(tag.as_ref()[..8].iter().map(|byte| format!("{byte:02x}")).collect())
+    Ok(HEXLOWER.encode(&tag.as_ref()[..8]))
 }
 
 fn read_secret(source: impl Read) -> io::Result<hmac::Key> {

@@ -11,6 +11,7 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
+use data_encoding::HEXLOWER;
 use xxhash_rust::xxh3::Xxh3;
 
 /// Length of an id in bytes. It is shown as twice as many hexadecimal digits.
@@ -52,7 +53,7 @@ fn executable() -> io::Result<PathBuf> {
 }
 
 fn id_of(mut executable: impl Read) -> io::Result<String> {
-    let hexadecimal = |bytes: &[u8]| bytes.iter().take(ID_BYTES).map(|byte| format!("{byte:02x}")).collect();
+    let hexadecimal = |bytes: &[u8]| HEXLOWER.encode(&bytes[..bytes.len().min(ID_BYTES)]);
     let mut piece = Vec::new();
     executable.by_ref().take(PIECE_BYTES).read_to_end(&mut piece)?;
     if let Some(id) = linker_id(&piece) {

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use data_encoding::HEXLOWER;
 use raftctl_cli_shared::terminal::generated_files::Generated;
 use raftctl_cluster::declared;
 use raftctl_cluster::spec::{MemberRole, NAME_LENGTH_MAX, NodeSpec, RestorePolicy, Spec, is_shared};
@@ -55,7 +56,7 @@ pub(super) fn secret_in(earlier: &str) -> String {
 }
 
 fn hexadecimal(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(bytes.as_ref())
 }
 
 fn checksum(text: &str) -> String {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use data_encoding::HEXLOWER;
 use raftctl_cluster::atomic_file::write_public;
 use raftctl_cluster::host_record::{HostRecord, unit_name};
 use raftctl_cluster::process;
@@ -85,7 +86,7 @@ fn is_masked(record: &HostRecord) -> bool {
 
 fn with_checksum(text: &str) -> String {
     let digest = ring::digest::digest(&ring::digest::SHA256, text.trim().as_bytes());
-    let sum: String = digest.as_ref()[..4].iter().map(|byte| format!("{byte:02x}")).collect();
+    let sum: String = HEXLOWER.encode(&digest.as_ref()[..4]);
     format!("{HEADER}{CHECKSUM}{sum}\n{text}")
 }
 

@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use data_encoding::HEXLOWER;
 use raftctl_cluster::host_record::{DATA_HOME, HostRecord};
 use raftctl_cluster::joined::{managed_clusters, paths_in};
 use raftctl_cluster::place;
@@ -134,7 +135,7 @@ fn name_for(cluster: &str, is_usable: impl FnOnce(&str) -> bool) -> String {
         return plain;
     }
     let digest = ring::digest::digest(&ring::digest::SHA256, cluster.as_bytes());
-    let hash: String = digest.as_ref()[..4].iter().map(|byte| format!("{byte:02x}")).collect();
+    let hash: String = HEXLOWER.encode(&digest.as_ref()[..4]);
     format!("{plain:.length$}_{hash}", length = NAME_LENGTH_MAX - hash.len() - 1)
 }
 

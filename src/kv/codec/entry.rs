@@ -471,14 +471,12 @@ fn put_bytes(field: u8, bytes: Option<&[u8]>, out: &mut BytesMut) {
 }
 
 /// `prost` would check the capacity of `out` for each byte.
-fn put_key_and_number(key: u8, mut number: u64, out: &mut BytesMut) {
-    let (mut bytes, mut last) = ([key; 1 + VARINT_BYTES_MAX], 1);
-    while number >= 0x80 {
-        bytes[last] = number as u8 | 0x80;
-        (number, last) = (number >> 7, last + 1);
-    }
-    bytes[last] = number as u8;
-    out.extend_from_slice(&bytes[..=last]);
+fn put_key_and_number(key: u8, number: u64, out: &mut BytesMut) {
+    let mut bytes = [key; 1 + VARINT_BYTES_MAX];
+    let mut free = &mut bytes[1..];
+    prost::encoding::encode_varint(number, &mut free);
+    let length = 1 + VARINT_BYTES_MAX - free.len();
+    out.extend_from_slice(&bytes[..length]);
 }
 
 impl<'a> CommandFields<'a> {

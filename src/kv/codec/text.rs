@@ -1,10 +1,11 @@
 //! Converts text, as users and programs save it, to UTF-8 without a byte order mark.
 //!
-//! UTF-16 is recognized by its mark, or by the zero next to its first character, because every text that is read here
-//! begins with a plain letter or sign. Other encodings cannot be recognized: an error names the place, and nothing is
-//! guessed. Bytes that are not text, such as a value in a line, stay as they are.
+//! UTF-16 is recognized by its mark. Nothing else is guessed: for other encodings, an error names the place. Bytes that are
+//! not text, such as a value in a line, stay as they are.
 
 use std::io::{self, Read};
+
+use encoding_rs::{Decoder, DecoderResult, Encoding, UTF_8};
 
 pub mod json;
 pub mod transaction;
@@ -21,12 +22,10 @@ const PIECE_BYTES: usize = 8 * 1024;
 pub enum TextError {
     #[error("byte 0x{byte:02x} in line {line}, column {column} is not valid UTF-8; in Latin-1 it is `{}`", latin(*byte))]
     NotUtf8 { byte: u8, line: usize, column: usize },
-    #[error("0x{unit:04x} in line {line}, column {column} is not valid UTF-16")]
-    NotUtf16 { unit: u16, line: usize, column: usize },
-    #[error("it is UTF-16, but ends in the middle of a character")]
-    HalfCharacter,
-    #[error("it is UTF-32")]
-    Utf32,
+    #[error("line {line} is not valid UTF-16")]
+    NotUtf16 { line: usize },
+    #[error("it begins with a zero byte, as UTF-32 does, and UTF-16 without a byte order mark")]
+    Zero,
 }
 
 impl TextError {
@@ -106,144 +105,90 @@ pub fn plain_words_in_line(message: &str) -> String {
 }
 
 /// Reads a text piece by piece, and returns each piece as soon as it has arrived.
-#[derive(Debug)]
 pub struct TextReader<R> {
     source: R,
-    form: Form,
-    /// Bytes from the source that are not converted yet, such as half a character.
-    raw: Vec<u8>,
-    /// Converted bytes. The reader has already returned the first `returned` of them.
-    ready: Vec<u8>,
-    returned: usize,
-    /// Line and column of the next character of UTF-16.
-    place: (usize, usize),
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Form {
-    Unknown,
-    /// Nothing has to be changed.
-    Plain,
-    /// Lines end with CR alone.
-    Returns,
-    Utf16 {
-        is_big_endian: bool,
-        has_returns: bool,
-    },
+    has_begun: bool,
+    /// None for UTF-8, whose bytes stay as they are.
+    decoder: Option<Decoder>,
+    /// Whether lines end with CR alone.
+    has_returns: bool,
+    /// Converted bytes that the reader has yet to return.
+    ready: io::Cursor<Vec<u8>>,
+    /// Number of the line that is being converted.
+    line: usize,
 }
 
 impl<R: Read> TextReader<R> {
     pub fn new(source: R) -> TextReader<R> {
-        TextReader { source, form: Form::Unknown, raw: Vec::new(), ready: Vec::new(), returned: 0, place: (1, 1) }
+        TextReader {
+            source,
+            has_begun: false,
+            decoder: None,
+            has_returns: false,
+            ready: io::Cursor::default(),
+            line: 1,
+        }
     }
 
-    /// Reads the beginning, and recognizes by it the encoding and the line ends of the whole text.
-    fn begin(&mut self) -> io::Result<()> {
-        let mut has_ended = false;
-        while !has_ended && self.raw.len() < bytes_to_recognize(&self.raw) {
-            has_ended = self.take()? == 0;
+    /// Reads the beginning, which shows the encoding and the line ends of the whole text.
+    fn begin(&mut self) -> io::Result<Vec<u8>> {
+        let mut raw = Vec::new();
+        // No mark has a line break, and a user may wait for the answer to a short first line.
+        while raw.len() < 4 && !raw.contains(&b'\n') && self.append_piece(&mut raw)? > 0 {}
+        let (encoding, mark_bytes) = Encoding::for_bom(&raw).unwrap_or((UTF_8, 0));
+        self.decoder = (encoding != UTF_8).then(|| encoding.new_decoder_without_bom_handling());
+        let text = self.convert(raw.split_off(mark_bytes), false)?;
+        if text.iter().take(2).any(|byte| *byte == 0) {
+            return Err(TextError::Zero.into());
         }
-        let utf16 = |is_big_endian| Form::Utf16 { is_big_endian, has_returns: false };
-        let (form, mark_bytes) = match self.raw.as_slice() {
-            [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => return Err(TextError::Utf32.into()),
-            [0xff, 0xfe, ..] => (utf16(false), 2),
-            [0xfe, 0xff, ..] => (utf16(true), 2),
-            [1..=0x7f, 0, ..] => (utf16(false), 0),
-            [0, 1..=0x7f, ..] => (utf16(true), 0),
-            raw if raw.starts_with(MARK) => (Form::Plain, MARK.len()),
-            _ => (Form::Plain, 0),
-        };
-        self.raw.drain(..mark_bytes);
-        self.form = form;
-        self.convert()?;
-        if ends_lines_with_returns(&self.ready) {
-            self.form = match form {
-                Form::Utf16 { is_big_endian, .. } => Form::Utf16 { is_big_endian, has_returns: true },
-                _ => Form::Returns,
-            };
-            self.replace_returns(0);
-        }
-        Ok(())
+        (self.has_begun, self.has_returns) = (true, ends_lines_with_returns(&text));
+        Ok(text)
     }
 
-    fn take(&mut self) -> io::Result<usize> {
-        let before = self.raw.len();
-        self.raw.extend_from_slice(&[0; PIECE_BYTES]);
-        let count = loop {
-            match self.source.read(&mut self.raw[before..]) {
+    fn append_piece(&mut self, raw: &mut Vec<u8>) -> io::Result<usize> {
+        let mut piece = [0; PIECE_BYTES];
+        loop {
+            match self.source.read(&mut piece) {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                result => break result,
+                result => return result.inspect(|count| raw.extend_from_slice(&piece[..*count])),
             }
-        };
-        self.raw.truncate(before + count.as_ref().copied().unwrap_or(0));
-        count
+        }
     }
 
-    /// Converts the bytes in `raw` and appends them to `ready`, except for half a character.
-    fn convert(&mut self) -> io::Result<()> {
-        let start = self.ready.len();
-        let Form::Utf16 { is_big_endian, has_returns } = self.form else {
-            self.ready.append(&mut self.raw);
-            if self.form == Form::Returns {
-                self.replace_returns(start);
-            }
-            return Ok(());
-        };
-        let unit = |pair: &[u8; 2]| match is_big_endian {
-            true => u16::from_be_bytes(*pair),
-            false => u16::from_le_bytes(*pair),
-        };
-        let mut units: Vec<u16> = self.raw.as_chunks().0.iter().map(unit).collect();
-        if units.last().is_some_and(|last| (0xd800..0xdc00).contains(last)) {
-            units.pop();
+    fn convert(&mut self, raw: Vec<u8>, is_last: bool) -> Result<Vec<u8>, TextError> {
+        let Some(decoder) = &mut self.decoder else { return Ok(raw) };
+        let mut text =
+            vec![0; decoder.max_utf8_buffer_length_without_replacement(raw.len()).expect("pieces are short")];
+        let (result, _, length) = decoder.decode_to_utf8_without_replacement(&raw, &mut text, is_last);
+        text.truncate(length);
+        self.line += text.iter().filter(|byte| **byte == b'\n').count();
+        if is_last {
+            self.decoder = None;
         }
-        self.raw.drain(..units.len() * 2);
-        for character in char::decode_utf16(units) {
-            let (line, column) = self.place;
-            let character =
-                character.map_err(|error| TextError::NotUtf16 { unit: error.unpaired_surrogate(), line, column })?;
-            self.place = if character == '\n' { (line + 1, 1) } else { (line, column + 1) };
-            self.ready.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes());
-        }
-        if has_returns {
-            self.replace_returns(start);
-        }
-        Ok(())
-    }
-
-    fn replace_returns(&mut self, start: usize) {
-        self.ready[start..].iter_mut().filter(|byte| **byte == b'\r').for_each(|byte| *byte = b'\n');
+        if result == DecoderResult::InputEmpty { Ok(text) } else { Err(TextError::NotUtf16 { line: self.line }) }
     }
 }
 
 impl<R: Read> Read for TextReader<R> {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
-        if self.form == Form::Unknown {
-            self.begin()?;
+        if !self.has_begun {
+            self.ready = io::Cursor::new(self.begin()?);
         }
-        while self.returned == self.ready.len() {
-            if self.form == Form::Plain {
-                return self.source.read(out);
+        let mut count = self.ready.read(out)?;
+        while count == 0 && !out.is_empty() {
+            if self.decoder.is_none() {
+                count = self.source.read(out)?;
+                break;
             }
-            (self.returned, self.ready) = (0, Vec::new());
-            if self.take()? == 0 {
-                return if self.raw.is_empty() { Ok(0) } else { Err(TextError::HalfCharacter.into()) };
-            }
-            self.convert()?;
+            let mut raw = Vec::new();
+            let is_last = self.append_piece(&mut raw)? == 0;
+            self.ready = io::Cursor::new(self.convert(raw, is_last)?);
+            count = self.ready.read(out)?;
         }
-        let count = out.len().min(self.ready.len() - self.returned);
-        out[..count].copy_from_slice(&self.ready[self.returned..self.returned + count]);
-        self.returned += count;
+        if self.has_returns {
+            out[..count].iter_mut().filter(|byte| **byte == b'\r').for_each(|byte| *byte = b'\n');
+        }
         Ok(count)
-    }
-}
-
-/// Number of bytes that are needed to recognize the encoding of a text with this beginning.
-fn bytes_to_recognize(raw: &[u8]) -> usize {
-    match raw {
-        [0xff, ..] | [0, 0, ..] => 4,
-        [0xef, ..] => 3,
-        _ => 2,
     }
 }
 
@@ -286,7 +231,7 @@ mod tests {
         let marked = |text: &str| format!("\u{feff}{text}");
         let mut forms = vec![text.into(), marked(text).into(), windows.clone().into(), marked(&windows).into()];
         forms.push(text.replace('\n', "\r").into());
-        for one in [text, &marked(text), &marked(&windows), &marked(&text.replace('\n', "\r"))] {
+        for one in [&marked(text), &marked(&windows), &marked(&text.replace('\n', "\r"))] {
             forms.extend([utf16(one, false), utf16(one, true)]);
         }
         forms
@@ -331,8 +276,11 @@ mod tests {
         let error = decode(b"cluster: demo\nname: gr\xfcn\n").unwrap_err();
         assert_eq!(error, TextError::NotUtf8 { byte: 0xfc, line: 2, column: 9 });
         assert!(error.to_string().ends_with("`ü`"), "{error}");
-        assert_eq!(decode(b"\xff\xfe\0\0a\0\0\0"), Err(TextError::Utf32));
-        assert_eq!(decode(b"a\0b"), Err(TextError::HalfCharacter));
-        assert_eq!(decode(b"a\0\n\0b\0\0\xdc"), Err(TextError::NotUtf16 { unit: 0xdc00, line: 2, column: 2 }));
+        assert_eq!(decode(b"\xff\xfe\0\0a\0\0\0"), Err(TextError::Zero));
+        for is_big_endian in [false, true] {
+            assert_eq!(decode(&utf16(TEXT, is_big_endian)), Err(TextError::Zero));
+        }
+        assert_eq!(decode(b"\xff\xfea\0b"), Err(TextError::NotUtf16 { line: 1 }));
+        assert_eq!(decode(b"\xff\xfea\0\n\0b\0\0\xdc"), Err(TextError::NotUtf16 { line: 2 }));
     }
 }

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use data_encoding::HEXLOWER;
 use raftctl_kv::state_machine::Prefixes;
 use raftctl_raft::ClusterId;
 use rustls::pki_types::CertificateDer;
@@ -210,7 +211,7 @@ pub(super) fn printable(text: &str) -> String {
 
 /// Short name of an authority for users. The beginning of its `authority_hash` is enough.
 pub fn authority_text(hash: &[u8]) -> String {
-    hash.iter().take(4).map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(&hash[..hash.len().min(4)])
 }
 
 /// The hash by which tokens name an authority: SHA-256 of the certificate's SubjectPublicKeyInfo. It stays the same

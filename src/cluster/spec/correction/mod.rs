@@ -5,7 +5,6 @@
 //! the draft, and each value that it refuses is corrected or left out. So no rule of a cluster file is repeated here.
 
 mod layout;
-mod syntax;
 
 use std::net::{Ipv4Addr, SocketAddr};
 
@@ -15,9 +14,9 @@ use super::document::Document;
 use super::error::SpecError;
 use super::locate::Step;
 use super::meant::{address_meant, name_meant, truth_meant};
-use super::read::{nearest, parse};
+use super::read::{nearest, parse, refuse_brackets};
 use super::walk::{below, entry_at, path};
-use super::{MemberRole, NAME_LENGTH_MAX, Spec, hosts, mistakes, port_in, tree};
+use super::{MemberRole, NAME_LENGTH_MAX, Spec, characters, hosts, mistakes, port_in, tree};
 
 /// Maximum size of a file that is corrected, in bytes. Each mistake costs another pass over the text.
 const TEXT_BYTES_MAX: usize = 32 * 1024;
@@ -48,7 +47,13 @@ pub(super) type Check = fn(&Spec) -> Result<(), SpecError>;
 /// None if the text is too large, or if the mistake is in a variable or an option.
 pub(super) fn correct(origin: &str, text: &str, overrides: &[String], also: Check) -> Option<Correction> {
     let mut correction = Correction::default();
-    let text = syntax::readable(Some(text).filter(|text| text.len() <= TEXT_BYTES_MAX)?, &mut correction)?;
+    let mut text = characters::for_parser(Some(text).filter(|text| text.len() <= TEXT_BYTES_MAX)?).ok()?.to_string();
+    refuse_brackets("", &text).ok()?;
+    // To YAML, lines such as `nodes = 3` are one long string.
+    if !tree::read(&text).is_ok_and(|value| text_of(&value).is_none()) {
+        correction.left_out.push("all of your file, which is not a mapping in YAML".to_owned());
+        "{}".clone_into(&mut text);
+    }
     // The parser drops some tags, so their values would silently get another meaning.
     let mut value = tree::read(&text).ok().filter(|_| mistakes::tag(&text).is_none())?;
     let document = Document::new(origin, &text, value.clone());
