@@ -37,7 +37,7 @@ pub fn clients_need_upgrade(cause: impl Into<String>) -> Failure {
         "the cluster does not support `clients`, `client_ca` and `etcd_password_login` yet",
     )
     .cause(cause)
-    .fix("upgrade all members to raftctl 0.4.0, and finish the upgrade; until then, leave these keys out")
+    .fix("upgrade all members, and finish the upgrade; until then, leave these keys out")
 }
 
 impl Admin<'_> {

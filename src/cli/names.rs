@@ -82,17 +82,8 @@ impl Line {
         if has_context && command_in(&self.matches).0 != ["cluster", "status"] {
             return Ok(None);
         }
-        let is_check = matches!(command_in(&self.matches).1.try_get_one("check"), Ok(Some(true)));
         match visit::save_context(context, &spec) {
-            Ok(old_nodes) if is_check && !old_nodes.is_empty() => {
-                Err(Failure::new(Code::FormerNodes, "nodes of a replaced cluster run")
-                    .cause(old_nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
-                    .fix((
-                        "to stop them: ",
-                        raftctl("cluster up").with(quoted_path(Path::new(file))).with("--cluster").with(&spec.cluster),
-                    )))
-            }
-            Ok(_) => Ok(Some(spec.cluster)),
+            Ok(()) => Ok(Some(spec.cluster)),
             Err(failure) if has_context => {
                 context.printer.alert(format_args!("the context was not compared with the hosts: {failure}"));
                 Ok(None)

@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use raftctl_kv::api::{AdministrationAnswer, Answer, NodeStatus, RequestBody, WitnessFacts};
-use raftctl_raft::{ENTRY_VERSION_OF_WITNESS, LogId, NodeId};
+use raftctl_raft::{LogId, NodeId};
 
 use crate::calls::unexpected_response;
 use crate::{Aim, Client, ClientError, Endpoint, Reply, status_in};
@@ -67,13 +67,6 @@ impl Client {
     /// # Errors
     /// The new witness may be in use after `Unknown`, and is not after any other error.
     pub async fn set_witness(&mut self, address: &str, timeout: Duration) -> Result<LogId, ClientError> {
-        let reply = self.call(RequestBody::Status, Aim::Leader, timeout).await?;
-        let node = reply.node.clone();
-        if status_in(reply)?.speaks < ENTRY_VERSION_OF_WITNESS {
-            let because =
-                format!("{node}, the leader, runs an older version that does not support a witness; upgrade it first");
-            return Err(ClientError::Invalid { because: because.into() });
-        }
         match self.call(RequestBody::SetWitness(address.to_owned()), Aim::Leader, timeout).await? {
             Reply { answer: Answer::Administered(AdministrationAnswer::Changed { at }), .. } => Ok(at),
             _ => Err(unexpected_response("a change of the witness")),

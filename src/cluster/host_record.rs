@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 
+use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::outline::Outline;
+use raftctl_kv::codec::previous_release;
 use raftctl_raft::{ClusterId, LogId};
 use raftctl_storage::layout::OldNode;
 use serde::{Deserialize, Serialize};
@@ -142,11 +144,6 @@ impl Release {
 }
 
 impl Binary {
-    /// Whether it is known to be older than the continuous backup, and than the search for old nodes.
-    pub fn is_before_0_3(&self) -> bool {
-        ["0.1.", "0.2."].iter().any(|old| self.version.starts_with(old))
-    }
-
     /// Whether it is known to be of an earlier release than the other one.
     pub fn is_older_than(&self, other: &Binary) -> bool {
         let [own, other] = [self, other].map(|binary| semver::Version::parse(&binary.version));
@@ -283,6 +280,22 @@ impl AppliedFiles {
 /// `n1` for `nodes.n1.host`.
 fn node_of_host_key(key: &str) -> Option<&str> {
     key.strip_prefix("nodes.")?.strip_suffix(".host")
+}
+
+/// Whether nodes and commands of this version work with this one. One that is no version number may.
+pub fn is_compatible(version: &str) -> bool {
+    let [own, oldest] = [version, previous_release::VERSION].map(semver::Version::parse);
+    !matches!((own, oldest), (Ok(own), Ok(oldest)) if own < oldest)
+}
+
+/// The refusal of a change from or to a version that does not work with this one.
+pub fn incompatible(version: &str) -> Failure {
+    let (own, previous) = (env!("CARGO_PKG_VERSION"), previous_release::VERSION);
+    Failure::new(Code::UpgradeRefused, format!("raftctl {version} does not work with {own}, so no node was restarted"))
+        .cause("only consecutive versions work together")
+        .fix(format!(
+            "go one version at a time: run the same command with raftctl {previous}, and for an upgrade then with {own}"
+        ))
 }
 
 #[cfg(test)]

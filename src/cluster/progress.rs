@@ -20,11 +20,6 @@ pub enum Progress<'a> {
     Removed(&'a str),
     /// The start is finished, or has failed.
     StartFinished,
-    /// The running supervisor is an older version that cannot start nodes with the program of this command. So these
-    /// nodes run without a supervisor.
-    OldSupervisor {
-        pid: u32,
-    },
     /// The note that keeps the supervisor from restarting the node could not be written.
     MayRestart {
         node: &'a str,

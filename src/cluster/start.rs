@@ -52,9 +52,7 @@ pub fn start(cluster: &Path, nodes: &[LocalNode], on_progress: OnProgress<'_>) -
         return Ok(());
     }
     keep_running::keep(cluster).map_err(|source| StartError::Unusable { path: cluster.to_path_buf(), source })?;
-    let Some(supervisor) = supervisor::find(cluster) else { return start_alone(cluster, nodes, on_progress) };
-    if !supervisor::starts_programs(cluster, &supervisor) {
-        on_progress(Progress::OldSupervisor { pid: supervisor.pid });
+    if supervisor::find(cluster).is_none() {
         return start_alone(cluster, nodes, on_progress);
     }
     let program = raftctl_system::process::own_program().map_err(StartError::Supervisor)?;

@@ -17,11 +17,10 @@ use raftctl_client::restarts::NodeRestarts;
 use raftctl_storage::layout::{self, RunFile};
 
 use super::atomic_file::Temporary;
-use super::local::{self, LocalNode};
+use super::local::LocalNode;
 use super::{process, restarts};
 
-/// File in `requests/` that shows that the supervisor can start another program than its own. Older supervisors cannot,
-/// and remove this file like any other request.
+/// File in `requests/` without which the commands of 0.6.0 would not ask the supervisor to start their program.
 const TAKES_PROGRAMS: &str = ".takes-programs";
 
 /// A request of another command to start a node.
@@ -44,33 +43,13 @@ pub struct Supervision {
 pub fn find(cluster: &Path) -> Option<RunFile> {
     let run = RunFile::read(cluster).ok().filter(|file| file.is_alive().unwrap_or(false))?;
     let run_file = layout::run_file(cluster);
-    if is_locked(&run_file) {
-        return Some(run);
-    }
-    // Older versions do not lock it. The open files of another user's process cannot be seen.
-    let uses_copy_of = |file: &Path| run.uses_copy_of(file).unwrap_or(false);
-    let is_of_original = uses_copy_of(&run_file) || is_older_of_original(cluster, &run, uses_copy_of);
-    (!is_of_original).then_some(run)
+    // The open files of another user's process cannot be seen.
+    (is_locked(&run_file) || !run.uses_copy_of(&run_file).unwrap_or(false)).then_some(run)
 }
 
 /// Whether another process holds the lock on this file. Commands that ask at the same time do not disturb each other.
 fn is_locked(file: &Path) -> bool {
     fs::File::open(file).is_ok_and(|file| matches!(file.try_lock_shared(), Err(fs::TryLockError::WouldBlock)))
-}
-
-/// Whether a supervisor of an older version belongs to the original of this cluster. It does not keep `run.json` open,
-/// only the logs of its nodes, or in the background nothing. But then its arguments name the cluster.
-fn is_older_of_original(cluster: &Path, run: &RunFile, uses_copy_of: impl Fn(&Path) -> bool) -> bool {
-    let logs: Vec<PathBuf> =
-        names(&cluster.join("nodes")).iter().map(|node| layout::node_log(&cluster.join("nodes").join(node))).collect();
-    if !logs.is_empty() && logs.iter().all(|log| uses_copy_of(log)) {
-        return true;
-    }
-    let words = process::arguments_of(run);
-    let named = words.iter().position(|word| word == "--cluster").and_then(|at| words.get(at + 1));
-    // The name may be that of a link to the cluster.
-    let is_other = |name: &String| !local::is_same_place(cluster, &cluster.with_file_name(name));
-    words.iter().any(|word| word == "--background") && named.is_some_and(is_other)
 }
 
 /// Whether the supervisor restarts nodes that die.
@@ -81,11 +60,6 @@ pub fn restarts_nodes(supervisor: &RunFile) -> bool {
 /// The record of nodes that have died under the present supervisor; none if no supervisor restarts nodes.
 pub fn restarts(cluster: &Path) -> Option<Vec<NodeRestarts>> {
     find(cluster).filter(restarts_nodes).map(|_| restarts::read(cluster))
-}
-
-/// Whether this supervisor can start nodes with the program of this command.
-pub fn starts_programs(cluster: &Path, supervisor: &RunFile) -> bool {
-    requests(cluster).join(TAKES_PROGRAMS).exists() || process::is_same_program(supervisor)
 }
 
 /// Makes this process the supervisor of the cluster. From now on, other commands send it requests.

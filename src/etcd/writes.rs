@@ -263,7 +263,6 @@ fn failure(error: &ClientError) -> Failure {
         ClientError::Unavailable(Cause::DiskFull { .. }) => Failure::NO_SPACE,
         ClientError::Unavailable(_) if error.lacks_memory() => Failure::NO_SPACE,
         ClientError::KeyTooLarge { .. } | ClientError::ValueTooLarge { .. } => Failure::TOO_LARGE,
-        // The leader runs an older version, in which nodes may not write.
         ClientError::Forbidden { .. } => Failure::NOT_CAPABLE,
         ClientError::Invalid { because } => Failure::garbled(because.text.as_str()),
         _ => Failure::TIMED_OUT,

@@ -1,13 +1,11 @@
 //! The sessions with all hosts of a cluster. The planner's `survey` chooses the hosts, and this visits them.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use raftctl_cluster::damage::fatal_entry_failure;
 use raftctl_cluster::host_record::{Binary, HostRecord};
 use raftctl_cluster::inventory::Placement;
-use raftctl_cluster::plan::addresses::may_have_moved;
 use raftctl_cluster::plan::damaged::DamagedNode;
 use raftctl_cluster::plan::observed::Observed;
 use raftctl_cluster::plan::remains::Log;
@@ -30,10 +28,6 @@ pub const LOCK_TIMEOUT: Duration = SILENCE_MAX.saturating_add(Duration::from_sec
 /// Pause between two requests for the lock.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The remedy for an agent without the trust rule.
-pub const OLD_AGENT_FIX: &str =
-    "`cluster up` and `cluster upgrade` take a newer raftctl for that host with --binary FILE";
-
 pub struct Machine {
     pub site: Site,
     pub session: Session,
@@ -52,8 +46,6 @@ pub struct Fleet {
     pub seeks_survivors: bool,
     /// Whether the command applies or compares a cluster file with a continuous backup.
     pub has_archive: bool,
-    /// The value of `advertise` for each node in the cluster file.
-    pub advertised: BTreeMap<String, Option<String>>,
     transport: Box<dyn Transport>,
     agent: Agent,
     /// None for a command that changes nothing.
@@ -76,8 +68,6 @@ pub struct Locking {
 pub enum Notice<'a> {
     /// The text describes the command that has the lock.
     WaitingForLock(&'a Route, &'a str),
-    /// Only the agent of version 0.2 could be started.
-    OldAgent(&'a Route),
     /// Another user runs a node with the same cluster name.
     Ignored(&'a Route, &'a Path),
     /// The host has the data of a former node, and no plan will change it.
@@ -118,13 +108,6 @@ impl Machine {
         self.created_backup = None;
         let (now_s, data_dir) = (jiff::Timestamp::now().as_second(), self.site.route.data_dir.clone());
         let state: HostState = self.session.ask(&Request::Look { cluster: cluster.to_owned(), data_dir })?;
-        if !state.has_trust_rule && state.node.is_some() && !state.is_saved {
-            return Err(Failure::new(Code::HostConflict, format!("cannot adopt the node on {}", self.session.name))
-                .cause(
-                    "only the agent of raftctl 0.2 could be started there, and it does not check who controls a node",
-                )
-                .fix(OLD_AGENT_FIX));
-        }
         // The search waits for each lost machine, so a command makes it only at its first look.
         let sought = state.record.as_ref().map(|record| record.files.old_nodes.clone()).unwrap_or_default();
         let returned = match self.site.answers() || sought.is_empty() {
@@ -183,7 +166,6 @@ impl Fleet {
             binaries,
             seeks_survivors: false,
             has_archive: false,
-            advertised: BTreeMap::new(),
             transport,
             agent,
             locking,
@@ -210,27 +192,18 @@ impl Fleet {
         }
         self.hosts.damaged =
             self.hosts.sites.iter().filter_map(|site| self.at(&site.route).ok()?.damaged_node()).collect();
-        // The agent of another cluster may be too old to read and to pass on marks.
-        let begins_archive = self.has_archive && self.hosts.cluster_id().is_none();
-        // An older agent would not tell a node that moves where its peers are.
-        let may_move = |Machine { site, .. }: &Machine| {
-            self.advertised.get(&site.route.node).is_some_and(|wanted| may_have_moved(site, wanted.as_deref()))
-        };
         // The agent that another cluster has installed may give a new node the user of that cluster.
         let may_share_user = |machine @ Machine { site, state, .. }: &Machine| {
             let may_get_node = site.route.is_listed && (site.node().is_none() || machine.damaged_node().is_some());
             self.locking.is_some() && may_get_node && !state.separates_users
         };
-        // An older agent cannot tell whether the secrets on this machine differ from the copies of its node.
+        // The agent of 0.6.0 cannot tell whether the secrets on this machine differ from the copies of its node.
         let hides_secrets = |Machine { state, .. }: &Machine| {
             self.has_archive
                 && state.node.as_ref().is_some_and(|node| node.config.backup.to.is_some() && node.secrets.is_none())
         };
-        // A machine that was lost before an upgrade returns with its old agent.
         let needs_newer_agent = |machine: &Machine| {
-            machine.session.has_agent_of_0_3 && matches!(machine.site.state, SiteState::Replaced(_))
-                || machine.session.has_installed_agent
-                    && (begins_archive || may_move(machine) || may_share_user(machine) || hides_secrets(machine))
+            machine.session.has_installed_agent && (may_share_user(machine) || hides_secrets(machine))
         };
         if result.is_ok() && self.agent == Agent::Installed && self.visited.iter().any(needs_newer_agent) {
             self.agent = Agent::New;
@@ -300,9 +273,6 @@ impl Fleet {
         self.visited
             .retain(|machine| self.failures.iter().all(|(failed, _)| *failed != machine.site.route.destination));
         for Machine { site, state, .. } in new.iter().filter_map(|route| self.at(route).ok()) {
-            if !state.has_trust_rule {
-                notify(Notice::OldAgent(&site.route));
-            }
             state.ignored.iter().for_each(|directory| notify(Notice::Ignored(&site.route, directory)));
         }
         Ok(())
@@ -312,7 +282,6 @@ impl Fleet {
         let Some(Locking { timeout, holder }) = &self.locking else { return Ok(()) };
         let request = Request::Lock { session: self.lock_id, holder: holder.clone() };
         let other = || {
-            // Agents of version 0.3 do not know this request.
             let described = session.ask::<String>(&Request::LockHolder).ok().filter(|other| !other.is_empty());
             described.unwrap_or_else(|| "another command".to_owned())
         };

@@ -262,7 +262,7 @@ pub struct HostState {
     /// The directories of running nodes with this cluster's name that root does not vouch for.
     #[serde(default)]
     pub ignored: BTreeSet<PathBuf>,
-    /// False from the agent of version 0.2, which reports the node of any user as the host's own.
+    /// Always true. Without it, the commands of 0.6.0 would not trust the report.
     #[serde(default)]
     pub has_trust_rule: bool,
     /// False from an agent of 0.6.0 or earlier, which gives the nodes of all clusters the same user.

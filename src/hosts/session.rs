@@ -28,7 +28,8 @@ macro_rules! command {
         r#"LANGUAGE=C; export PATH LANGUAGE; "#,
         check_binaries!(),
         r#"d=/usr/local/lib/raftctl; a=$d/agent-1; i=no; s=no; [ -x $a ] && i=yes; [ -d /run/systemd/system ] && s=yes; "#,
-        r#"case $($a --version 2>/dev/null </dev/null) in *" 0.2."*) i=0.2;; *" 0.3."*) i=0.3;; esac; "#,
+        // An agent before 0.6.0 counts as missing, so an upload replaces it.
+        r#"case $($a --version 2>/dev/null </dev/null) in *" 0."[1-5].*) i=no;; esac; "#,
         $describe_agent,
         r#"echo "raftctl-host $i $s $(uname -sm)"; read -r n || exit; [ "$n" = 0 ] && exec $a host agent; "#,
         // A session that is ending may remove the empty directory between these two commands.
@@ -56,7 +57,7 @@ const FORBIDDEN_FIX: &str = "let root create and run programs in /usr/local/lib/
 /// Which agent a session uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Agent {
-    /// The one on the host, if there is one. That of version 0.2 lacks the trust rule, so it is the last resort.
+    /// The one on the host, if there is one.
     Installed,
 
     /// One from this machine, which replaces the installed one at the first change. If the installed one has the same
@@ -73,8 +74,6 @@ pub struct Session {
     pub address: Option<IpAddr>,
     /// The path of the running agent.
     pub agent: String,
-    /// Whether that is the installed agent of version 0.3.
-    pub has_agent_of_0_3: bool,
     pub has_installed_agent: bool,
     output: Mutex<Box<dyn AgentOutput>>,
     input: Arc<Mutex<UnixStream>>,
@@ -119,11 +118,11 @@ impl Session {
             }
             let mut choices: Vec<Option<&LocalBinary>> = binaries.agents(&platform).into_iter().map(Some).collect();
             match (installed, agent) {
-                (Some("yes" | "0.3"), Agent::Installed) => {
+                (Some("yes"), Agent::Installed) => {
                     choices.insert(0, None);
                 }
                 _ if is_identical => choices.insert(0, None),
-                (Some("yes" | "0.3" | "0.2"), _) => choices.push(None),
+                (Some("yes"), _) => choices.push(None),
                 _ => {}
             }
             let Some(choice) = choices.get(attempt) else {
@@ -132,15 +131,8 @@ impl Session {
             match upload(&mut input, *choice).and_then(|()| ssh.line_after(GREETING)) {
                 Ok(agent) => {
                     let address = login.split(' ').nth(2).and_then(|address| address.parse().ok());
-                    let has_agent_of_0_3 = installed == Some("0.3") && choice.is_none();
                     let session = Session::over(name, platform, Box::new(ssh), input)?;
-                    return Ok(Session {
-                        address,
-                        agent,
-                        has_agent_of_0_3,
-                        has_installed_agent: choice.is_none(),
-                        ..session
-                    });
+                    return Ok(Session { address, agent, has_installed_agent: choice.is_none(), ..session });
                 }
                 Err(_) => refusal = Some(not_started(&ssh, name, &platform, *choice)),
             }
@@ -162,7 +154,6 @@ impl Session {
             platform,
             address: None,
             agent: crate::tunnel::AGENT.to_owned(),
-            has_agent_of_0_3: false,
             has_installed_agent: false,
             output: Mutex::new(output),
             input,

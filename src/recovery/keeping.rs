@@ -98,7 +98,7 @@ impl Keeping {
         }
         if config.entry_version < ENTRY_VERSION_OF_SUCCESSION {
             return Err(Failure::new(Code::InvalidRequest, format!("{name} cannot record this choice yet"))
-                .cause("a member runs raftctl 0.4.0 or older, or its upgrade is not finished")
+                .cause("its log has an earlier entry version, until an upgrade is finished")
                 .fix("upgrade all members, and finish the upgrade"));
         }
         let own = Handover::of_config(id, Index(0), config);

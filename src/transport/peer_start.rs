@@ -82,7 +82,7 @@ impl RegisteredStart {
     }
 }
 
-/// The start of the peer's directory. A peer of an earlier version names none, and counts as the same start for ever.
+/// The start of the peer's directory. One that names none counts as the same start for ever.
 pub(crate) fn start_of(hello: &Hello) -> StorageId {
     hello.lineage.current().unwrap_or(hello.storage)
 }

@@ -9,7 +9,7 @@ use raftctl_kv::api::{Administration, AdministrationAnswer, CertifyRequest, Memb
 use raftctl_kv::state_machine::{ENTRY_VERSION_OF_AUTHORS, Prefixes};
 use raftctl_raft::{Config, RevocationSpace, Revoked, TrustChange};
 use raftctl_transport::identity::{
-    Authority, BACKUPS, ClientRules, Declarations, Identity, RENEWABLE, Revocations, Rights, SigningRequest, Subject,
+    Authority, BACKUPS, ClientRules, Declarations, Identity, Revocations, Rights, SigningRequest, Subject,
 };
 
 use super::{Earlier, unusable};
@@ -52,7 +52,7 @@ impl Admin<'_> {
         let view = self.configuration().await?;
         if (terms.prefixes.is_some() || has_word(BACKUPS)) && view.config.entry_version < ENTRY_VERSION_OF_AUTHORS {
             return Err(Failure::new(Code::IdentityTooNew, "the cluster does not support --prefix and --backups yet")
-                .cause("a member may run a version before 0.3.0, or the upgrade is still open")
+                .cause("its log has an earlier entry version, until an upgrade is finished")
                 .fix("upgrade all members, and finish the upgrade"));
         }
         let mut identity = self.certify(subject, terms, None).await?;
@@ -62,11 +62,6 @@ impl Admin<'_> {
             identity = self.certify(subject, terms, None).await?;
         }
         check_accepted(&view, name, &identity)?;
-        if has_word(RENEWABLE) && identity.facts().renewable_since_s.is_none() {
-            return Err(Failure::new(Code::InvalidRequest, "the leader cannot issue a renewable certificate")
-                .cause("it runs an older version")
-                .fix("upgrade the nodes, or omit --renewable"));
-        }
         Ok(identity)
     }
 

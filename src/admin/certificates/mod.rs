@@ -66,11 +66,6 @@ pub enum CertificateEvent<'a> {
     /// The old authority could not be removed from the client's own identity.
     IdentityNotUpdated(&'a Failure),
     OldAuthorityRefused,
-    /// If this node runs 0.4.0, clients with only the old authority can verify it until its certificate is renewed.
-    OldAuthorityShown {
-        name: &'a str,
-        needs_signature: bool,
-    },
 }
 
 /// A client that knows every member.

@@ -10,7 +10,7 @@ use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::quoting::quoted;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::{Administration, MemberChange};
-use raftctl_raft::{AUTHORITIES_MAX, ENTRY_VERSION_OF_SUCCESSION, NodeId, TrustChange};
+use raftctl_raft::{AUTHORITIES_MAX, NodeId, TrustChange};
 use raftctl_transport::identity::{Authority, Identity, SUCCESSOR_DIRECTORY, authority_text};
 
 use super::authorities::install;
@@ -205,7 +205,6 @@ pub async fn finish_with(
     let has_ever_rotated = !session.view.config.trust.authorities.is_empty();
     if has_ever_rotated {
         wait_until_applied(&mut session, TIMEOUT).await?;
-        renewed.extend(renew_older_nodes(&mut session).await);
     }
     session.close().await;
     let signing = &authorities.names[0];
@@ -241,30 +240,6 @@ pub(crate) async fn members_behind(admin: &mut Admin<'_>, timeout: Duration) -> 
         }
         admin.pause(POLL_INTERVAL).await;
     }
-}
-
-/// A node of 0.4.0 shows the link to the old CA for as long as it has its certificate. Any member may run that version, or
-/// return to it, until the entry version rises. Returns the names of the renewed nodes.
-async fn renew_older_nodes(session: &mut Session<'_, impl Access>) -> Vec<String> {
-    let mut renewed = Vec::new();
-    if session.view.config.entry_version >= ENTRY_VERSION_OF_SUCCESSION {
-        return renewed;
-    }
-    for member in session.view.config.members.clone() {
-        let answer = session.admin().administer(FINISH, Administration::Renew, Aim::Node(member.id)).await;
-        match answer {
-            Ok(_) => {
-                session.access.report(CertificateEvent::NodeRenewed(&member.name));
-                renewed.push(member.name);
-            }
-            Err(failure) => {
-                // With an external authority, the node refuses this request, and asks for a signature.
-                let needs_signature = failure.code == Code::InvalidRequest;
-                session.access.report(CertificateEvent::OldAuthorityShown { name: &member.name, needs_signature });
-            }
-        }
-    }
-    renewed
 }
 
 /// As `refuse_while_needed`. If the admin has nothing left to sign, this waits for the nodes to fetch their certificates.

@@ -153,8 +153,6 @@ impl<'a> Hosts<'a> {
         let mut fleet = Fleet::new(cluster, transport, Binaries::new(options.binaries)?, agent, locking);
         fleet.seeks_survivors = matches!(goal, Goal::Recovered(_));
         fleet.has_archive = options.replacer.and(options.file).is_some_and(|file| file.common.backup.to.is_some());
-        let nodes = options.file.iter().flat_map(|file| &file.nodes);
-        fleet.advertised = nodes.map(|node| (node.name.clone(), node.own.advertise.clone())).collect();
         let replaces = is_succeeded || matches!(goal, Goal::Purged);
         Ok(Hosts {
             cluster: cluster.to_owned(),

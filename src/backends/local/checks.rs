@@ -3,13 +3,13 @@
 use raftctl_cluster::drive::Round;
 use raftctl_cluster::local::{LocalCluster, LocalNode};
 use raftctl_cluster::lost::{self, Loss};
-use raftctl_cluster::make;
 use raftctl_cluster::plan::action::ReplacementCheck;
 use raftctl_cluster::ports;
 use raftctl_cluster::process;
 use raftctl_cluster::replacing::evidence::OldNodes;
 use raftctl_cluster::start::{self, StartError};
 use raftctl_cluster::steps::Description;
+use raftctl_cluster::{host_record, make};
 use raftctl_diagnostic::advice::{raftctl, shell};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_recovery::replacer::{Replacer, read_handover};
@@ -60,6 +60,10 @@ pub fn check_restart(nodes: &[LocalNode]) -> Result<(), Failure> {
         return Err(Failure::new(Code::RunByService, format!("{name} cannot be restarted from here"))
             .cause("its container would end with it")
             .fix("use `kubectl rollout restart`, or `docker compose restart`; to upgrade, apply another image"));
+    }
+    let mut running = nodes.iter().filter_map(|node| process::running(&node.directory));
+    if let Some(run) = running.find(|run| !host_record::is_compatible(&run.version)) {
+        return Err(host_record::incompatible(&run.version));
     }
     start::check_restart(nodes).map_err(|error| match error {
         StartError::Obstacles(found) => obstacles(&found, "could not be started again, so nothing was stopped"),

@@ -9,7 +9,7 @@ use raftctl_cli_shared::connection::{admin, remote};
 use raftctl_cli_shared::targets::{identity_secret, selection};
 use raftctl_client::{Client, ClientOptions};
 use raftctl_diagnostic::Failure;
-use raftctl_diagnostic::advice::{Advice, raftctl};
+use raftctl_diagnostic::advice::Advice;
 use raftctl_transport::identity::Identity;
 
 pub(super) struct CommandAccess<'a>(pub &'a Context);
@@ -54,12 +54,6 @@ impl Access for CommandAccess<'_> {
             CertificateEvent::IdentityNotUpdated(failure) => {
                 printer.alert(format_args!("{}: {}", failure.what, failure.cause.as_deref().unwrap_or_default()));
             }
-            CertificateEvent::OldAuthorityShown { name, needs_signature } => printer.alert(printer.worded((
-                format!(
-                    "if {name} runs 0.4.0, a client with the old ca.pem fails only at its next renewal; renew it now: "
-                ),
-                if needs_signature { raftctl("cert sign").with("--ca DIR") } else { raftctl("cert rotate").with(name) },
-            ))),
             CertificateEvent::OldAuthorityRefused => printer.note(
                 "the nodes refuse the old CA now; a client whose ca.pem still lists it trusts it until its identity is \
                  replaced",

@@ -217,9 +217,7 @@ fn issue(context: &Context, arguments: &Args, name: &str, place: &Path) -> Resul
         let mut earlier = Earlier { has_existed, ..Earlier::default() };
         confirm_more_rights(context, arguments, name, place, &grant.rights, &mut earlier)?;
         if grant.rights.limit().is_some() {
-            context
-                .printer
-                .note("nodes before 0.3.0 reject this identity, and an etcd port without TLS does not limit it");
+            context.printer.note("an etcd port without TLS does not limit this identity");
         }
         if !has_existed {
             context.printer.note(

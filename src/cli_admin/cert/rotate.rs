@@ -153,8 +153,7 @@ async fn renew(context: &Context, arguments: &Args) -> Result<Rotated, Failure> 
 /// Says why the cluster does not renew the certificate of this client, and how to get a new one.
 fn explain_denial(failure: Failure, own: &Identity) -> Failure {
     if own.facts().renewable_since_s.is_some() {
-        return failure
-            .fix("a leader before 0.2.0 renews no client: upgrade the cluster, or ask an admin for a new identity");
+        return failure.fix("ask an admin for a new identity");
     }
     let (role, holder) = match own.subject() {
         Subject::Client { role, name } => (role.word(), name.as_str()),

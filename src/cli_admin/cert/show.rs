@@ -242,7 +242,7 @@ async fn of_cluster(context: &Context) -> Result<(Vec<CertificateView>, Clients)
     ))
 }
 
-/// Adds what the nodes say about a certificate. Most have a row already, because older nodes report no expiries.
+/// Adds what the nodes say about a certificate. Most have a row already.
 fn add_expiry(context: &Context, shown: &mut Vec<CertificateView>, expiry: &Expiry) {
     let now_s = jiff::Timestamp::now().as_second();
     let expires = jiff::Timestamp::from_second(expiry.expires_s).ok().map(|time| time.to_string());

@@ -39,7 +39,7 @@ pub(super) async fn find(
         ));
     }
     if !added.is_empty() && config.entry_version < ENTRY_VERSION_OF_DECLARATIONS {
-        printer.alert("the cluster accepts `clients:` only once all members run raftctl 0.4.0");
+        printer.alert("the cluster accepts `clients:` only once its upgrade is finished");
     }
     let incomplete = known.has_failed.then(|| {
         Failure::new(Code::MemberSilent, "the export may lack clients that are not declared")

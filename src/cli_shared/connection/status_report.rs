@@ -131,11 +131,6 @@ pub async fn view_within(context: &Context, client: &mut Client, wait: Duration)
     Ok(admin::of_selected(context, client)?.report(wait, WitnessCheck::NOW_AND_THEN).await)
 }
 
-/// `view_within` for a decision that relies on the witness, so the voters check it now.
-pub async fn view_with_witness(context: &Context, client: &mut Client, wait: Duration) -> Result<ClusterView, Failure> {
-    Ok(admin::of_selected(context, client)?.report(wait, WitnessCheck::NOW).await)
-}
-
 /// `Admin::watch`, with what the directories on this machine say about nodes that do not answer.
 pub async fn watch(
     context: &Context,

@@ -3,7 +3,7 @@
 use raftctl_backends::hosts::{LEADER_TIMEOUT, SavedCluster, survey, why_no_leader};
 use raftctl_cluster::plan::finding::Warning;
 use raftctl_cluster::plan::observed::Leader;
-use raftctl_cluster::plan::{Patience, old_nodes, processes};
+use raftctl_cluster::plan::{Patience, processes};
 use raftctl_cluster::shared_settings::Shared;
 use raftctl_cluster::spec::Spec;
 use raftctl_diagnostic::Failure;
@@ -11,7 +11,6 @@ use raftctl_hosts::binaries::Binaries;
 use raftctl_hosts::fleet::{Fleet, Machine};
 use raftctl_hosts::session::Agent;
 use raftctl_hosts::transport::OverSsh;
-use raftctl_storage::layout::OldNode;
 
 use super::access::{Access, saved_context};
 use super::wording::{self, Words};
@@ -50,15 +49,12 @@ pub fn fleet_to_read(context: &Context, saved: &SavedContext) -> Result<Fleet, F
 }
 
 /// Gives this machine a working context for the cluster of a file. Any one voter's host can sign its identity.
-///
-/// Returns the running nodes of a replaced cluster that the status will not show.
-pub fn save_context(context: &Context, spec: &Spec) -> Result<Vec<OldNode>, Failure> {
+pub fn save_context(context: &Context, spec: &Spec) -> Result<(), Failure> {
     let fleet = look(context, &spec.cluster, Some(spec))?;
-    let unreported = old_nodes::unreported(&fleet.hosts);
-    warn(context, &fleet, unreported.iter().cloned().map(Warning::OldNodeRuns));
+    warn(context, &fleet, []);
     let current =
         fleet.hosts.sites.iter().filter(|site| site.node().is_some() || site.route.is_listed && !site.answers());
-    Access::open(context, &fleet, true)?.remember(current).map(|()| unreported)
+    Access::open(context, &fleet, true)?.remember(current)
 }
 
 /// Replaces the identity of a context, which the nodes no longer accept.

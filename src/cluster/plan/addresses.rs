@@ -112,14 +112,6 @@ pub(super) fn moves(hosts: &Observed, spec: &Spec) -> Vec<Question> {
     spec.nodes.iter().filter_map(question).collect()
 }
 
-/// Whether the node of this site uses an IP address that its host does not have, or the file wants it to `advertise`
-/// another one.
-pub fn may_have_moved(site: &Site, advertise: Option<&str>) -> bool {
-    let Some(config) = site.node().map(|node| &node.config) else { return false };
-    config.listen.into_iter().chain(literal(config)).any(|address| is_gone(site, address.ip()))
-        || advertise.map(str::to_owned).or_else(|| config.address()) != config.advertised()
-}
-
 /// Whether a running node is out of its peers' reach until it gets this update.
 pub(super) fn is_cut_off_until(hosts: &Observed, update: &NodeUpdate) -> bool {
     let Some(site) = hosts.site(&update.name).ok().filter(|_| update.is_running) else { return false };

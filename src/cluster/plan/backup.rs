@@ -5,12 +5,11 @@ use raftctl_storage::layout::BackupConfig;
 
 use super::action::{Action, Check, SiteAction};
 use super::differences::{Cost, Difference};
-use super::finding::{Refusal, Warning};
+use super::finding::Warning;
 use super::observed::Observed;
 use super::site::{Node, Route, Site, routes};
 use super::steps::Description;
 use super::{Plan, has_created};
-use crate::host_record::{Binary, Release};
 use crate::spec::is_of_backup;
 
 /// The files with the secrets may have changed without the cluster file, so each run checks and delivers them. Local
@@ -110,19 +109,11 @@ fn deliver(mut plan: Plan, hosts: &Observed, done: &[Action]) -> Plan {
         && !done.iter().any(|action| matches!(action, Action::Site(SiteAction::DeliverSecrets(_))))
     {
         let members = staying_members(&plan, hosts);
-        let mut nodes = hosts.nodes().filter(|(site, _)| members.contains(&site.route));
-        plan.refuse(nodes.find_map(|(site, node)| refuse_old(&site.route, &node.release)));
         plan.actions.insert(0, Action::Site(SiteAction::DeliverSecrets(members)));
     }
     for action in core::mem::take(&mut plan.actions) {
-        plan.refuse(action.new_node().and_then(|new| refuse_old(&new.route, &new.release)));
         let delivery = action.new_node().map(|new| Action::Site(SiteAction::DeliverSecrets(vec![new.route.clone()])));
         plan.actions.extend([action].into_iter().chain(delivery));
     }
     plan
-}
-
-fn refuse_old(route: &Route, release: &Release) -> Option<Refusal> {
-    let is_old = release.former.iter().chain([&release.binary]).any(Binary::is_before_0_3);
-    is_old.then(|| Refusal::BinaryLacksBackup(route.clone()))
 }

@@ -384,7 +384,6 @@ impl Changes<'_> {
 fn remarks(hosts: &Observed, is_creating: bool) -> Vec<Warning> {
     let left = if is_creating { Warning::MayReturn } else { Warning::HostKept };
     let mut remarks: Vec<Warning> = hosts.silent().map(|site| left(site.route.clone())).collect();
-    remarks.extend(old_nodes::warn_if_unwatched(hosts));
     let mut outside = Vec::new();
     for (site, node) in hosts.nodes().filter(|(site, _)| site.route.is_listed) {
         let route = || site.route.clone();

@@ -161,8 +161,6 @@ pub enum Warning {
     OldNodeRuns(OldNode),
     /// A recovery has disabled this member, so the cluster itself may be an old one that has returned.
     MayBeReplaced(Route),
-    /// The binary of the nodes does not look for those of the replaced cluster.
-    OldNodesUnwatched,
     /// Nodes of an earlier cluster run, and the plan for them is made once the new cluster exists.
     OldNodesUnvisited,
     /// A silent host in the file gets no node.
@@ -211,8 +209,6 @@ pub enum Refusal {
     /// These hosts do not answer, or cannot be used.
     Unreachable(Vec<Route>),
     SameMachine(Route),
-    /// The node runs a binary without the continuous backup, or can still return to one.
-    BinaryLacksBackup(Route),
     CopiedNode(Box<[Route; 2]>),
     TwoClusters,
     OtherCluster {
@@ -276,6 +272,8 @@ pub enum Refusal {
     MemberWithoutHost(String),
     NodeWithoutMembership(Route),
     OtherUpgradeOpen(Route),
+    /// Nodes have this version, or would get it, and it does not work with that of the command.
+    Incompatible(String),
     TooOld {
         binary: Box<Binary>,
         in_force: u16,

@@ -98,16 +98,6 @@ pub(super) fn warn_if_unvisited(hosts: &Observed) -> Option<Warning> {
     (is_found && hosts.cluster_id().is_none()).then_some(Warning::OldNodesUnvisited)
 }
 
-/// The running old nodes that the status of the cluster does not show.
-pub fn unreported(hosts: &Observed) -> Vec<OldNode> {
-    if is_unwatched(hosts) { returned(hosts) } else { Vec::new() }
-}
-
-/// Whether no node has a binary that looks for old ones.
-fn is_unwatched(hosts: &Observed) -> bool {
-    hosts.nodes().all(|(_, node)| node.release.binary.is_before_0_3())
-}
-
 /// What every command says if both a replaced cluster and its successor may be running.
 pub(super) fn warnings(hosts: &Observed) -> impl Iterator<Item = Warning> {
     // Only a recovery disables a node that its cluster has not removed.
@@ -119,12 +109,6 @@ pub(super) fn warnings(hosts: &Observed) -> impl Iterator<Item = Warning> {
     };
     let replaced = hosts.sites.iter().find(is_disabled_member).map(|site| Warning::MayBeReplaced(site.route.clone()));
     returned(hosts).into_iter().map(Warning::OldNodeRuns).chain(replaced)
-}
-
-/// Says so if there are old nodes to look for, and the binary of the new ones does not do that.
-pub(super) fn warn_if_unwatched(hosts: &Observed) -> Option<Warning> {
-    (is_unwatched(hosts) && !without_disabled(hosts, hosts.files()).old_nodes.is_empty())
-        .then_some(Warning::OldNodesUnwatched)
 }
 
 /// The sites with a node of a replaced cluster.

@@ -14,7 +14,7 @@ use super::observed::{NoLeader, Observed};
 use super::processes::unmanaged;
 use super::safety::needs_every_voter;
 use super::site::{Node, Offer, Route, Service, Site, routes};
-use crate::host_record::{Binary, Release};
+use crate::host_record::{Binary, Release, is_compatible};
 use crate::record::FlatSettings;
 
 /// How far an upgrade has come.
@@ -190,6 +190,7 @@ fn verify(hosts: &Observed) -> Result<(), Refusal> {
 }
 
 pub(super) fn upgrade(hosts: &Observed, done: &[Action]) -> Result<Plan, Refusal> {
+    require_compatible(hosts.nodes().map(|(_, node)| &node.release.binary))?;
     let config = whole_config(hosts)?;
     for (site, node) in hosts.nodes() {
         site.host.offer.as_ref().ok_or_else(|| Refusal::NoBinary(site.route.clone()))?;
@@ -242,9 +243,9 @@ fn restart_with_offer(hosts: &Observed, config: &Config) -> Plan {
     plan.questions.extend(needs_every_voter(config).then_some(Question::Outage));
     if !stage(&mut plan, sites.clone()) {
         plan.unknowns.push(Warning::BinaryNotTried);
-    } else if let Some(binary) = sites.clone().map(offered).find(|binary| binary.understands() < in_force) {
+    } else if let Some(refusal) = sites.clone().find_map(|site| refuse_offer(offered(site), in_force)) {
         plan.push(SiteAction::Clean(routes(sites)));
-        return Plan { shortfall: Some(Refusal::TooOld { binary: Box::new(binary), in_force }), ..plan };
+        return Plan { shortfall: Some(refusal), ..plan };
     }
     plan.questions.extend(hosts.nodes().find_map(|(site, node)| downgrade(&node.release.binary, &offered(site))));
     let next = |site: &Site, Node { release, .. }: &Node| match offered(site) {
@@ -262,6 +263,18 @@ fn restart_with_offer(hosts: &Observed, config: &Config) -> Plan {
     plan.push(Action::Roll { starts: starts(hosts, next), outage: Outage::IfUnavoidable });
     plan.actions.extend([Action::Await(Condition::Healthy), Action::Observe]);
     plan
+}
+
+fn refuse_offer(binary: Binary, in_force: u16) -> Option<Refusal> {
+    match require_compatible([&binary]) {
+        Ok(()) => (binary.understands() < in_force).then(|| Refusal::TooOld { binary: Box::new(binary), in_force }),
+        Err(refusal) => Some(refusal),
+    }
+}
+
+fn require_compatible<'a>(binaries: impl IntoIterator<Item = &'a Binary>) -> Result<(), Refusal> {
+    let old = binaries.into_iter().find(|binary| !is_compatible(&binary.version));
+    old.map_or(Ok(()), |binary| Err(Refusal::Incompatible(binary.version.clone())))
 }
 
 fn downgrade(present: &Binary, next: &Binary) -> Option<Question> {
@@ -305,6 +318,7 @@ pub(super) fn is_being_replaced(hosts: &Observed, route: &Route) -> bool {
 
 /// A rollback needs no leader: the new binary may have failed everywhere.
 pub(super) fn roll_back(hosts: &Observed, is_automatic: bool, done: &[Action]) -> Result<Plan, Refusal> {
+    require_compatible(former_binary(hosts))?;
     let mut plan = Plan { shortfall: left_out(hosts), ..Plan::default() };
     let empty = || hosts.listed().filter(|site| site.node().is_none());
     let has_only_started = matches!(done, [.., Action::Await(Condition::Contact(_)), Action::Observe]);

@@ -112,12 +112,10 @@ impl Plan {
             }
         }
         survivors.sort_by_key(|(pod, _)| *pod);
-        // A pod of 0.4.0 compares only the last entries, and all must choose the same survivor.
-        let has_old_pod = survivors.iter().any(|(_, log)| log.outline.is_none());
         let ranked = |(pod, log): &(&String, &Survivor)| PeerLog {
             pod: pod.to_string(),
             node: NodeId(log.node),
-            outline: if has_old_pod { Outline::ending_at(log.last) } else { log.known_outline() },
+            outline: log.known_outline(),
             is_damaged: log.is_damaged,
         };
         let mut peers: Vec<PeerLog> = survivors.iter().map(ranked).collect();

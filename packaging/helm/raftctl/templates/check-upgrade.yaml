@@ -41,6 +41,11 @@
         {{- fail (printf "raftctl %s cannot read the data of this release, whose log has entry version %s; use %s or newer, or restore a backup from before that release in a new deployment, as in docs/emergencies/restore-a-backup.md" $wanted $entryVersion $first) }}
       {{- end }}
     {{- end }}
+    {{- range $version := list $present ($wanted | default $.Chart.AppVersion) }}
+      {{- if semverCompare "<0.6.0" $version }}
+        {{- fail (printf "raftctl %s does not work with this chart; go one version at a time, through the chart and the image of 0.6.0" $version) }}
+      {{- end }}
+    {{- end }}
 
     {{- $manager := include "raftctl.otherManager" (dict "root" $ "set" . "field" "replicas") }}
     {{- if and $isScaled $manager (not $.Values.forceConflicts) }}

@@ -1,6 +1,6 @@
 //! `raftctl scan --sum`: the number and size of the keys by prefix. The node adds them up, so no value is sent.
 
-use raftctl_client::{Client, ClientError};
+use raftctl_client::Client;
 use raftctl_diagnostic::{Exit, Failure};
 use raftctl_kv::codec::text::values;
 use raftctl_kv::state_machine::{PrefixSum, QueryResponse, StoreQuery};
@@ -20,10 +20,7 @@ pub(super) async fn print(
     let query = StoreQuery::Sums { prefix, separator: arguments.separator.unwrap_or(b'/') };
     let (reading, timeout) = (&arguments.reading, context.timeout_or(remote::REQUEST_TIMEOUT));
     let found = client.query(query, reading.consistency, Index(reading.at_least.unwrap_or(0)), timeout).await;
-    let found = found.map_err(|error| match error {
-        ClientError::Invalid { .. } => remote::failure("the scan", &error).fix("upgrade the nodes: --sum needs 0.3.0"),
-        _ => remote::failure("the scan", &error),
-    })?;
+    let found = found.map_err(|error| remote::failure("the scan", &error))?;
     let Ok(QueryResponse::Sums { total, mut groups }) = found.result else {
         return Err(remote::unexpected_answer("the scan"));
     };

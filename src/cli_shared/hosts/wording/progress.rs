@@ -3,7 +3,7 @@
 use raftctl_cluster::check::user_name;
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::plan::site::Route;
-use raftctl_hosts::fleet::{Machine, Notice, OLD_AGENT_FIX};
+use raftctl_hosts::fleet::{Machine, Notice};
 
 use crate::Context;
 
@@ -41,11 +41,6 @@ pub fn notice(context: &Context, notice: Notice<'_>) {
     let printer = &context.printer;
     match notice {
         Notice::WaitingForLock(route, holder) => printer.note(format_args!("{route}: waiting for {holder}")),
-        Notice::OldAgent(route) => {
-            printer.alert(format_args!(
-                "{route}: the agent of raftctl 0.2 trusts other users of the host; {OLD_AGENT_FIX}"
-            ));
-        }
         Notice::Ignored(route, directory) => {
             printer
                 .alert(format_args!("{route}: ignoring the node in {directory:?}, which uses the same cluster name"));

@@ -1,5 +1,6 @@
 //! The errors for the refusals of the planner.
 
+use raftctl_cluster::host_record::incompatible;
 use raftctl_cluster::plan::Goal;
 use raftctl_cluster::plan::addresses::PORT_DEFAULT;
 use raftctl_cluster::plan::finding::{Refusal, Sickness};
@@ -96,9 +97,6 @@ raftctl("cluster status").with("FILE"),
                     .fix(("to learn those from its present file: ", raftctl("cluster status").with("FILE")))
             }
             Refusal::ClusterLost(trace) => self.cluster_lost(trace.as_ref()),
-            Refusal::BinaryLacksBackup(route) => Failure::new(Code::HostUnsuitable, format!("{route} cannot run a continuous backup"))
-                .cause("it needs raftctl 0.3.0 or newer, and no open upgrade from an older version")
-                .fix(("remove `backup:` from the file until you have run and finished ", raftctl("cluster upgrade"))),
             Refusal::BackupForExisting => {
                 let what = format!("{cluster} already exists, and a backup can only be restored to a new cluster");
                 Failure::new(Code::ClusterExists, what).fix((
@@ -179,6 +177,7 @@ raftctl("cluster status").with("FILE"),
                     _ => failure.fix((upgrade("--rollback"), format!("; or {finish}"))),
                 }
             }
+            Refusal::Incompatible(version) => incompatible(version),
             Refusal::TooOld { binary, in_force } => {
                 let cause = format!("it understands entry version {}, and the log has {in_force}", binary.understands());
                 no_upgrade(&format!("{binary} is too old for {cluster}"), cause).fix((

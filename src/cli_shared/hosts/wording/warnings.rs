@@ -78,11 +78,6 @@ impl Words<'_> {
                      do not repair it or write to it; get the current file, then: raftctl cluster status FILE"
                 ),
             ),
-            Warning::OldNodesUnwatched => {
-                let text = "with nodes before 0.3.0, `status --check` does not notice old nodes that return\n\
-                            `raftctl cluster status FILE --check` does; to upgrade: ";
-                return warn("not-checked", (text, raftctl("cluster upgrade")).into());
-            }
             Warning::OldNodesUnvisited => (
                 "not-checked",
                 "nodes of an earlier cluster run; once the new cluster exists, this command asks again to stop them"

@@ -62,9 +62,6 @@ impl<'a> ProgressPrinter<'a> {
             Progress::Started(node) => self.end_start(node, "started"),
             Progress::AlreadyRunning(node) => self.end_start(node, "already running"),
             Progress::Removed(node) => self.end_start(node, "removed from the cluster"),
-            Progress::OldSupervisor { pid } => printer.warning(format_args!(
-                "the nodes' supervisor (process {pid}) runs an older version: nodes started now run without it"
-            )),
             Progress::MayRestart { node, error } => {
                 printer.warning(format_args!("{node} may be restarted by its supervisor: {error}"));
             }
