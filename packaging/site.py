@@ -37,8 +37,8 @@ LABORATORY_LINKED_FROM = ["docs/README.md", "docs/learn/README.md", "docs/learn/
 # Prefixes of paths in the repository, and what replaces them in the site.
 PLACES = {
     ERRORS: "reference/errors.md",
-    "src/simulator/learn/pages/": "learn/",
-    "src/simulator/learn/terms.md": "learn/terms.md",
+    "src/learn/pages/": "learn/",
+    "src/learn/terms.md": "learn/terms.md",
     "docs/": "",
 }
 

@@ -31,8 +31,7 @@ const PAGES_ABOUT_CODE: &[&str] = &[
 ];
 
 /// The modules of the crates that have several, from the lowest layer up. Each uses only those before it.
-const MODULE_LAYERS: &[&[&str]] =
-    &[&["state_machine", "read_cost", "watchers", "api", "codec"], &["sim", "judge", "learn"]];
+const MODULE_LAYERS: &[&[&str]] = &[&["state_machine", "read_cost", "watchers", "api", "codec"]];
 
 /// The folders of `src/cli_shared/`, from the lowest layer up. Each uses only those before it.
 const CLI_LAYERS: &[&str] = &["text", "base", "terminal", "processes", "targets", "connection", "local", "hosts"];
@@ -526,7 +525,7 @@ fn only_the_simulator_breaks_rules() {
             || path.starts_with("src/cli_learn/sim")
             || path.starts_with("src/cli_shared/targets/worlds")
             || path.starts_with("src/cli_observe/view")
-            || path.starts_with("src/simulator/learn/")
+            || path.starts_with("src/learn/")
             || path.starts_with("src/cli_learn/hunt")
             || path == "src/raft/rules.rs"
     };

@@ -3,8 +3,8 @@
 use core::fmt::Write as _;
 use core::time::Duration;
 
+use raftctl_learn::{Digest, Kind as EventKind, RIDDLES, Scene, play, shipped, violation_text};
 use raftctl_raft::{Rules, Time};
-use raftctl_simulator::learn::{Digest, Kind as EventKind, RIDDLES, Scene, play, shipped, violation_text};
 use raftctl_simulator::sim::script::record_script_story;
 use raftctl_simulator::sim::{Beginning, Laboratory, Order, Outcome, rules_without};
 use raftctl_story::Story;

@@ -6,7 +6,7 @@ const joinNames = names => (names.length < 2 ? names.join("") : `${names.slice(0
 const capitalized = text => text && text[0].toUpperCase() + text.slice(1);
 
 // Replaces notations that only some readers know, and raftctl's words by those of the Raft paper. Stories keep their
-// own words and ids. `src/simulator/learn/wording.rs` does the same for the terminal.
+// own words and ids. `src/learn/wording.rs` does the same for the terminal.
 function plainText(text) {
   return text
     .replace(/(?:entry )?(\d+)@(\d+)/g, "entry $1 of term $2")

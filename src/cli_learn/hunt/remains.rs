@@ -200,7 +200,8 @@ fn write_data(
 
 #[cfg(test)]
 mod tests {
-    use raftctl_simulator::learn::RIDDLES;
+
+    use raftctl_learn::RIDDLES;
 
     use super::super::story_of;
     use super::*;

@@ -12,8 +12,8 @@ use std::process::{Child, ChildStderr, ChildStdin, ChildStdout, ExitStatus, Stdi
 use std::time::{Duration, Instant};
 
 use raftctl_cli_shared::processes::child_process::child_step;
-use raftctl_simulator::judge::hints::Turn;
-use raftctl_simulator::judge::{Complaint, Programs, Take};
+use raftctl_judge::hints::Turn;
+use raftctl_judge::{Complaint, Programs, Take};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};

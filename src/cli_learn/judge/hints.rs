@@ -7,8 +7,8 @@ use raftctl_cli_shared::terminal::output::{Printer, printable};
 use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_simulator::judge::hints::{self, Place, Topic, Trace};
-use raftctl_simulator::judge::name;
+use raftctl_judge::hints::{self, Place, Topic, Trace};
+use raftctl_judge::name;
 use serde::Serialize;
 
 use super::children::{Children, TroubleKind};

@@ -5,7 +5,7 @@ use std::time::Instant;
 use raftctl_cli_shared::Context;
 use raftctl_cli_shared::terminal::progress::with_spinner;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_simulator::judge::{self, Broken, LEVELS, Plan, Report, title};
+use raftctl_judge::{self, Broken, LEVELS, Plan, Report, title};
 use ring::digest::{SHA256, digest};
 use serde::Serialize;
 
@@ -133,7 +133,7 @@ fn judge_level(
     for seed in seeds(arguments, level) {
         *last = (last.0 + 1, seed);
         for plan in Plan::all(level, seed) {
-            let report = judge::run(children, &plan, false)?;
+            let report = raftctl_judge::run(children, &plan, false)?;
             if report.broken.is_some() {
                 return shorten(children, arguments, &plan, report).map(Some);
             }
@@ -162,12 +162,12 @@ fn shorten(children: &mut Children<'_>, arguments: &Args, plan: &Plan, report: R
     // Removes the limit for the whole judgement: the failure was found in time, and its repetition may take longer.
     let until = children.until.take().map_or(until, |end| end.min(until));
     let first = (plan.clone(), report.clone());
-    let (mut plan, mut report) = judge::shrink(plan, report, |plan| {
-        if Instant::now() >= until { Ok(None) } else { judge::run(children, plan, false).map(Some) }
+    let (mut plan, mut report) = raftctl_judge::shrink(plan, report, |plan| {
+        if Instant::now() >= until { Ok(None) } else { raftctl_judge::run(children, plan, false).map(Some) }
     })?;
     children.are_fresh = true;
     children.stderr = arguments.stderr.then(Vec::new);
-    let again = judge::run(children, &plan, true)?;
+    let again = raftctl_judge::run(children, &plan, true)?;
     let is_repeated = again.broken == report.broken && again.lines == report.lines;
     if again.broken.is_some() {
         report = again;

@@ -25,7 +25,7 @@ use raftctl_cli_shared::terminal::output::{Cell, Table, object, printable};
 use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::shell;
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_simulator::judge::{self, BONUS, Broken, LEVELS, Report, Role};
+use raftctl_judge::{self, BONUS, Broken, LEVELS, Report, Role};
 use serde::Serialize;
 
 use self::children::Children;
@@ -219,12 +219,12 @@ fn print_run(context: &Context, judged: &impl Serialize, run: &FailingRun) -> Re
         printer.line("")?;
         printer.table(&nodes(report))?;
         for (node, text) in stderr.iter().flatten() {
-            printer.note(format_args!("{}: {}", judge::name(*node), printable(text.as_bytes(), false)));
+            printer.note(format_args!("{}: {}", raftctl_judge::name(*node), printable(text.as_bytes(), false)));
         }
         Ok(())
     } else {
-        let line = |line: &judge::Line| object! { time_ms: line.at_ms, text: line.says.clone() };
-        let node = |rest: &judge::Rest| {
+        let line = |line: &raftctl_judge::Line| object! { time_ms: line.at_ms, text: line.says.clone() };
+        let node = |rest: &raftctl_judge::Rest| {
             object! {
                 node: rest.node.clone(),
                 role: rest.is_up.then(|| word(rest.role)),
@@ -234,7 +234,8 @@ fn print_run(context: &Context, judged: &impl Serialize, run: &FailingRun) -> Re
                 terms: rest.log.clone(),
             }
         };
-        let stderr_line = |(node, text): &(usize, String)| object! { node: judge::name(*node), text: text.clone() };
+        let stderr_line =
+            |(node, text): &(usize, String)| object! { node: raftctl_judge::name(*node), text: text.clone() };
         let failure = object! {
             level: plan.level,
             seed: plan.seed,

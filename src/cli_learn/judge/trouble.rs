@@ -6,7 +6,7 @@ use raftctl_cli_shared::Context;
 use raftctl_cli_shared::terminal::output::{printable, start_within};
 use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_simulator::judge::name;
+use raftctl_judge::name;
 
 use super::Args;
 use super::children::{Trouble, TroubleKind};

@@ -8,7 +8,7 @@ use raftctl_cli_shared::Context;
 use raftctl_cli_shared::connection::remote::block_on;
 use raftctl_cli_shared::processes::interrupt::Interrupt;
 use raftctl_diagnostic::{Exit, Failure};
-use raftctl_simulator::learn::{Progress, Shipped, shipped};
+use raftctl_learn::{Progress, Shipped, shipped};
 use serde_json::json;
 use tokio::sync::mpsc;
 

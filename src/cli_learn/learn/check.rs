@@ -5,7 +5,7 @@ use raftctl_cli_shared::connection::remote::block_on;
 use raftctl_cli_shared::processes::interrupt::Interrupt;
 use raftctl_cli_shared::terminal::output::{Cell, Table, object};
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_simulator::learn::Cluster;
+use raftctl_learn::Cluster;
 
 use super::file::LoadedLesson;
 use super::lab::{prepare, with_lab};

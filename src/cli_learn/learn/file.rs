@@ -11,7 +11,7 @@ use raftctl_cluster::spec::{Place, SpecError, Step, mistakes, value_at};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::codec::text;
-use raftctl_simulator::learn::{FILE_BYTES_MAX, Lesson, LessonFault, Shipped, shipped};
+use raftctl_learn::{FILE_BYTES_MAX, Lesson, LessonFault, Shipped, shipped};
 use raftctl_view::library;
 
 use super::commands::LessonCommand;

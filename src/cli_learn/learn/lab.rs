@@ -21,7 +21,7 @@ use raftctl_client::story::{Closeness, since_boot_us};
 use raftctl_cluster::spec::Source;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_simulator::learn::{Cluster, Digest, EventLine};
+use raftctl_learn::{Cluster, Digest, EventLine};
 use raftctl_story::{Record, What};
 use raftctl_system::process::own_program;
 use tokio::process::Command;

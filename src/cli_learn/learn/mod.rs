@@ -28,7 +28,7 @@ use raftctl_cli_shared::terminal::output::{Cell, Table, object};
 use raftctl_cluster::failures::unusable;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_simulator::learn::{Progress, shipped};
+use raftctl_learn::{Progress, shipped};
 
 use file::LoadedLesson;
 use lab::{prepare, with_lab};
@@ -241,7 +241,7 @@ fn keep(path: &Path, progress: &Progress) -> Result<(), Failure> {
 }
 
 fn numbers() -> Vec<CompletionCandidate> {
-    let name = |one: raftctl_simulator::learn::Shipped| {
+    let name = |one: raftctl_learn::Shipped| {
         CompletionCandidate::new(one.number.to_string()).help(Some(one.lesson.title.into()))
     };
     shipped().into_iter().map(name).collect()

@@ -11,10 +11,10 @@ use raftctl_cli_shared::text::event_condition::Condition;
 use raftctl_cluster::quoting::quoted;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_raft::Rule;
-use raftctl_simulator::learn::{
+use raftctl_learn::{
     Broken, Expect, GAP, Lesson, LessonFault, Run, Scene, Shipped, Step, Turn, in_paper_words, play, violation_text,
 };
+use raftctl_raft::Rule;
 use serde_json::json;
 use tokio::sync::mpsc;
 

@@ -6,7 +6,7 @@ use anstyle::{AnsiColor, Style};
 use raftctl_cli_shared::Context;
 use raftctl_cli_shared::terminal::output::{terminal_width, wrapped};
 use raftctl_diagnostic::Failure;
-use raftctl_simulator::learn::{Answer, EventLine, Kind, Scene};
+use raftctl_learn::{Answer, EventLine, Kind, Scene};
 use serde_json::json;
 
 use super::lab::CommandOutput;

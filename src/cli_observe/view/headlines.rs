@@ -9,8 +9,8 @@ use std::process::{Command, Stdio};
 use std::thread;
 use std::vec::IntoIter;
 
+use raftctl_learn::shipped;
 use raftctl_raft::{Rule, Rules};
-use raftctl_simulator::learn::shipped;
 use raftctl_simulator::sim::script::record_script_story;
 use raftctl_story::{Record, State, Story, What};
 use raftctl_view::library;
@@ -229,7 +229,7 @@ fn every_headline_of_every_story_says_what_the_picture_shows() {
 
 #[test]
 fn headlines_stay_true_when_the_nodes_of_a_lesson_break_its_rule() {
-    let film = |lesson: raftctl_simulator::learn::Lesson| {
+    let film = |lesson: raftctl_learn::Lesson| {
         let broken = lesson.broken?;
         let story = broken.story.or(lesson.story)?;
         Some((library::find(&story).expect("it is shipped"), Some(broken.rule.parse().expect("a rule"))))

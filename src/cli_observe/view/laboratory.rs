@@ -13,7 +13,7 @@ use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_laboratory::Site;
-use raftctl_simulator::learn::{RIDDLES, shipped};
+use raftctl_learn::{RIDDLES, shipped};
 use raftctl_view::{Content, Course, ServedLaboratory, laboratory_page, laboratory_page_with, laboratory_script};
 
 use super::{Args, listen, program, rules};

@@ -26,7 +26,7 @@ use raftctl_cli_shared::targets::worlds::WorldOptions;
 use raftctl_cli_shared::terminal::output::object;
 use raftctl_cli_shared::text::catalogue;
 use raftctl_diagnostic::{Code, Exit, Failure};
-use raftctl_simulator::learn::{Lesson, shipped};
+use raftctl_learn::{Lesson, shipped};
 use raftctl_story::Story;
 use raftctl_system::process::own_program;
 use raftctl_view::{Content, LessonCards, RulePage, RulePages, Server, Source, StoryStore, library, page_with};

@@ -1,4 +1,4 @@
-//! The pages of the lessons in `src/simulator/learn/pages/`.
+//! The pages of the lessons in `src/learn/pages/`.
 
 mod pages;
 mod picture;

@@ -5,15 +5,15 @@ use std::fmt::Write as _;
 use std::fs;
 
 use raftctl_cli_shared::text::catalogue;
+use raftctl_learn::{Expect, Lesson, Scene, Shipped, Step, in_paper_words, play, shipped, violation_text};
 use raftctl_raft::{Rule, Rules};
-use raftctl_simulator::learn::{Expect, Lesson, Scene, Shipped, Step, in_paper_words, play, shipped, violation_text};
 use raftctl_simulator::sim::script::{record_script_story, run};
 
 use super::picture;
 use crate::scripts::{root, scripts};
 
 /// Directory of the pages, beside the lessons.
-const PAGES: &str = "src/simulator/learn/pages";
+const PAGES: &str = "src/learn/pages";
 
 /// Largest picture, in bytes.
 const PICTURE_BYTES_MAX: usize = 60_000;
@@ -211,7 +211,7 @@ each entry's term. Committed entries are filled.
 
 ## Afterwards
 
-- [Ten questions](../../src/simulator/learn/pages/questions.md) beyond the lessons, with answers.
+- [Ten questions](../../src/learn/pages/questions.md) beyond the lessons, with answers.
 - **Riddles.** `raftctl hunt` has nine clusters that each violated one Raft rule. Find the rule from the nodes' files.
   `raftctl hunt 4 --hint` gives a hint.
 - [Write your own Raft](walkthrough.md) in any language, and test it with [`raftctl judge`](judge.md).
@@ -279,8 +279,8 @@ fn add_step(step: &Step, scenes: &[Scene], shown: &mut usize, page: &mut String)
     }
     if let Some(watch) = step.watch {
         let end = match watch {
-            raftctl_simulator::learn::Watch::Scenes(count) => *shown + count,
-            raftctl_simulator::learn::Watch::Rest => scenes.len(),
+            raftctl_learn::Watch::Scenes(count) => *shown + count,
+            raftctl_learn::Watch::Rest => scenes.len(),
         };
         let last = &scenes[end - 1];
         let _ = writeln!(page, "\nAfter sentence {end} of the story, the logs are:\n\n```");
@@ -294,8 +294,7 @@ fn add_step(step: &Step, scenes: &[Scene], shown: &mut usize, page: &mut String)
 
 fn expected(expect: &Expect) -> String {
     let Expect { get, is, run, prints, exit, event, never, .. } = expect;
-    let text =
-        |scalar: &Option<raftctl_simulator::learn::Scalar>| scalar.as_ref().map_or(String::new(), ToString::to_string);
+    let text = |scalar: &Option<raftctl_learn::Scalar>| scalar.as_ref().map_or(String::new(), ToString::to_string);
     match (get, run, exit, event, never) {
         (Some(key), ..) => format!("`raftctl get {key}` prints `{}`", text(is)),
         (_, Some(run), ..) => format!("`raftctl {run}` prints `{}`", text(prints)),

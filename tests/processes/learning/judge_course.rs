@@ -5,8 +5,8 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
-use raftctl_simulator::judge::hints::{self, Trace};
-use raftctl_simulator::judge::{Complaint, Plan, Programs, Promise, Take};
+use raftctl_judge::hints::{self, Trace};
+use raftctl_judge::{Complaint, Plan, Programs, Promise, Take};
 use regex_lite::Regex;
 use serde_json::{Value, json};
 

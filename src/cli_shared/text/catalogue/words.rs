@@ -8,7 +8,7 @@ use super::{page, rules};
 /// its rows.
 const GLOSSARY: [&str; 3] = [
     include_str!("../../../../docs/reference/glossary.md"),
-    include_str!("../../../simulator/learn/terms.md"),
+    include_str!("../../../learn/terms.md"),
     include_str!("../../../terms.md"),
 ];
 
@@ -124,10 +124,7 @@ mod tests {
         ] {
             assert!(meaning(text).is_some_and(|found| found.contains(expected)), "{text}: {:?}", meaning(text));
         }
-        let lessons = raftctl_simulator::learn::shipped()
-            .into_iter()
-            .flat_map(|one| one.lesson.steps)
-            .filter_map(|step| step.say);
+        let lessons = raftctl_learn::shipped().into_iter().flat_map(|one| one.lesson.steps).filter_map(|step| step.say);
         for text in lessons {
             for marked in text.split('*').skip(1).step_by(2) {
                 assert!(word(marked).is_some(), "a lesson introduces `{marked}`, and the glossary lacks it");

@@ -7,7 +7,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
-use raftctl_simulator::judge::{BONUS, Complaint, LEVELS, Plan, Programs, Take, run};
+use raftctl_judge::{BONUS, Complaint, LEVELS, Plan, Programs, Take, run};
 
 use super::extensions::EXTENSIONS;
 use super::mistakes::{MISTAKES, MISTAKES_IN_MORE};

@@ -1,5 +1,7 @@
 //! Plans that are each made for one hazard. They find the common mistakes with the simplest stories.
 
+use raftctl_simulator::sim::rng::SeededRng;
+
 use super::clients::{KEYS, Op};
 use super::plan::Fate::{Again, Echo, Late, Lost, Outdated};
 use super::plan::MessageKind::{Acknowledgement, Entries, Refusal, Vote, VoteRequest};
@@ -9,7 +11,6 @@ use super::plan::PlanStep::{
 };
 use super::plan::Who::{Follower, Isolated, Leader, Voter};
 use super::plan::{GET, LOG_MAX, Minority, PUT, PlanStep, READS, REPEATS, SNAPSHOTS, Successor};
-use crate::sim::rng::SeededRng;
 
 pub(super) type NodesAndSteps = (usize, Vec<PlanStep>);
 

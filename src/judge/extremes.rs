@@ -4,6 +4,8 @@
 //! node wins the election. So each round here lets the logs drift apart under a fault, and then demands a recovery
 //! without such help. Messages of any age arrive in between.
 
+use raftctl_simulator::sim::rng::SeededRng;
+
 use super::clients::{KEYS, Op};
 use super::plan::Fate::{Late, Lost};
 use super::plan::MessageKind::{Acknowledgement, Entries, Heartbeat, Refusal, Snapshot, Vote, VoteRequest};
@@ -15,7 +17,6 @@ use super::plan::PlanStep::{
 use super::plan::Who::{Follower, Isolated, LastLeader, Leader, Node};
 use super::plan::{Group, MEMBERS, Minority, PlanStep, REPEATS, Sent, has_crashes, has_cuts};
 use super::terms::DELIVER;
-use crate::sim::rng::SeededRng;
 
 /// Number of rounds in a plan. Short plans are cheap, and often have a first term and an almost empty log.
 const ROUNDS: usize = 4;

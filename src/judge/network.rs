@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use raftctl_simulator::sim::rng::SeededRng;
 use serde_json::Value;
 
 use super::name;
 use super::plan::{Fate, MessageKind};
 use super::protocol::Message;
-use crate::sim::rng::SeededRng;
 
 /// Time that a message is in flight.
 const LATENCY_MS: u64 = 5;

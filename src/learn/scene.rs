@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use raftctl_raft::{Rule, Rules};
+use raftctl_simulator::sim::script::{Piece, Script, ScriptFault, record_script_story};
 use raftctl_story::{State, Story, What};
 
 use super::digest::{Digest, EventLine};
-use crate::sim::script::{Piece, Script, ScriptFault, record_script_story};
 
 /// Maximum number of entries of a log that are shown.
 const ENTRIES_MAX: u64 = 16;

@@ -9,7 +9,6 @@ use super::extremes::Drift;
 use super::hazards::{self, NodesAndSteps, some_of};
 use super::terms::Pace::{Hasty, Idle, Steady};
 use super::{extremes, terms};
-use crate::sim::rng::SeededRng;
 
 /// Subject of each level.
 pub const LEVELS: [&str; 6] = [
@@ -254,6 +253,7 @@ use PlanStep::{
     GoOnWithout, Heal, LoseAnswer, Remove, Restart, Silence, Start, Storm, Tie, Wait,
 };
 use Who::{Follower, Isolated, Leader, Voter};
+use raftctl_simulator::sim::rng::SeededRng;
 
 /// Requests in plans that are made for a hazard.
 pub(super) const PUT: Op = Op::Put(KEYS[0]);

@@ -13,7 +13,9 @@
 //! Everything here is pure: the same program in the same plan gives the same run. A caller that can start processes
 //! implements [`Programs`].
 //!
-//! [`Programs`]: crate::judge::Programs
+//! [`Programs`]: crate::Programs
+
+#![forbid(unsafe_code)]
 
 mod account;
 mod checks;

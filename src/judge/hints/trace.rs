@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::judge::{Plan, Programs, Report, Take, run};
+use crate::{Plan, Programs, Report, Take, run};
 
 /// Maximum size of the lines of a trace. Beyond it, only the last turn is kept.
 const TRACE_BYTES_MAX: usize = 16 << 20;

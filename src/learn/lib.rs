@@ -7,6 +7,8 @@
 //! `wording` has the terms of the paper. Nothing here starts a cluster, reads a file or waits:
 //! `cli::commands::learn` does.
 
+#![forbid(unsafe_code)]
+
 mod digest;
 mod lesson;
 mod progress;

@@ -1,8 +1,8 @@
 //! Finds the first decision that breaks a safety rule of the paper. The guarantee may break much later, on another node.
 
 use super::history::{Input, Knowledge, Rule, Step};
-use crate::judge::protocol::{self, Message, Role};
-use crate::judge::{name, names};
+use crate::protocol::{self, Message, Role};
+use crate::{name, names};
 
 /// Finds an earlier turn that may explain a decision.
 type Origin = fn(&Step) -> Option<(usize, String)>;

@@ -8,10 +8,10 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::trace::Turn;
-use crate::judge::checks::has_majority;
-use crate::judge::name;
-use crate::judge::plan::NODES_MAX;
-use crate::judge::protocol::{self, Entry, Message, NodeLine, Role, Stored};
+use crate::checks::has_majority;
+use crate::plan::NODES_MAX;
+use crate::protocol::{Entry, Message, NodeLine, Role, Stored};
+use crate::{name, protocol};
 
 /// Examines a turn. Its finding continues a sentence after the name of the node.
 pub(super) type Rule = fn(&Step) -> Option<String>;

@@ -1,6 +1,6 @@
 //! The rule and the usual causes of each kind of failure.
 
-use crate::judge::Promise;
+use crate::Promise;
 
 /// A kind of failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,8 +3,8 @@
 //! A correct node may put work off until a later turn. So these rules are suspicions, and the surest come first.
 
 use super::history::{Input, Rule, Step};
-use crate::judge::name;
-use crate::judge::protocol::{Message, NodeLine, Role};
+use crate::name;
+use crate::protocol::{Message, NodeLine, Role};
 
 /// The heartbeat interval that the manual recommends.
 const HEARTBEAT_MS: u64 = 50;

@@ -4,6 +4,8 @@
 //! leader here serves a part of the cluster, leaves entries uncommitted, and is deposed at a critical moment. `steering`
 //! chooses its successor, and the old messages that arrive again, from the state of the nodes.
 
+use raftctl_simulator::sim::rng::SeededRng;
+
 use super::clients::{KEYS, Op};
 use super::plan::Fate::{Again, Late, Lost};
 use super::plan::MessageKind::{Acknowledgement, Entries, Heartbeat, Refusal, Repair, Snapshot, Vote, VoteRequest};
@@ -15,7 +17,6 @@ use super::plan::PlanStep::{
 use super::plan::Sent::{EarlierTerm, ThisTerm};
 use super::plan::Who::{Candidate, Follower, Isolated, Leader, Node, Voter};
 use super::plan::{PlanStep, READS, REPEATS, SNAPSHOTS, Successor, Who, has_crashes, has_cuts};
-use crate::sim::rng::SeededRng;
 
 /// Number of leaders in a plan. A node prints its whole log with each `store`, so short runs are the cheapest.
 const LEADERS: usize = 6;

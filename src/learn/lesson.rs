@@ -6,10 +6,9 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use raftctl_raft::{Rule, Rules};
+use raftctl_simulator::sim::script::{self, ScriptFault};
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, Deserialize, Deserializer, IntoDeserializer, MapAccess, SeqAccess, Visitor};
-
-use crate::sim::script::{self, ScriptFault};
 
 /// Largest lesson file, in bytes.
 pub const FILE_BYTES_MAX: usize = 64 * 1024;
