@@ -11,7 +11,8 @@ use raftctl_cli_shared::terminal::advised;
 use raftctl_cli_shared::terminal::lines::{Lines, Missing};
 use raftctl_cli_shared::text::words;
 use raftctl_diagnostic::advice::CommandKind::{Changes, LastResort, Reads, Template};
-use raftctl_diagnostic::advice::{Advice, CommandKind, last_resort, raftctl, same_command};
+use raftctl_diagnostic::advice::{Advice, CommandKind, last_resort, raftctl, same_command, shell};
+use raftctl_kv::codec::previous_release::advice_in;
 
 use crate::Cli;
 use crate::command_list::definition;
@@ -181,7 +182,7 @@ fn assert_commands(lines: &Lines, advice: impl Into<Advice>, expected: &[(&str, 
 }
 
 #[test]
-fn scripts_get_each_command_with_its_kind_from_a_value_and_from_its_text() {
+fn scripts_get_each_command_with_its_kind_from_a_value_and_from_the_text_of_the_previous_release() {
     let lines = lines("status");
     for (command, arguments, kind) in [
         ("cluster start", "n2", Changes),
@@ -199,13 +200,13 @@ fn scripts_get_each_command_with_its_kind_from_a_value_and_from_its_text() {
     ] {
         let line = raftctl(command).with(arguments);
         let (text, advice) = (line.to_string(), Advice::from(("try this: ", line, "; or wait")));
-        assert_commands(&lines, advice.to_string(), &[(&text, kind)]);
+        assert_commands(&lines, advice_in(&advice.to_string()), &[(&text, kind)]);
         assert_commands(&lines, advice, &[(&text, kind)]);
     }
     let text = "raftctl cluster ls lists them; only if it is new: raftctl cluster start\nor `raftctl cluster heal`";
     let expected =
         [("raftctl cluster ls", Reads), ("raftctl cluster start", LastResort), ("raftctl cluster heal", Changes)];
-    assert_commands(&lines, text, &expected);
+    assert_commands(&lines, advice_in(text), &expected);
     assert_commands(&lines, "run raftctl there; `kubectl exec` needs -i, and so does kubectl run", &[]);
 }
 
@@ -214,13 +215,12 @@ fn commands_that_depend_on_each_other_are_one_line() {
     let lines = lines("status");
     let invite = ("token=$(", raftctl("token create").with("--replace n1"), ") && mv a b && echo \"$token\" | ");
     for advice in [
-        Advice::from(("mv a 'b; c'; ", raftctl("cluster up").with("-d"))),
-        Advice::from((invite, raftctl("join").with("-"), " && systemctl restart n1")),
-        Advice::from("RAFTCTL_IDENTITY='a b' raftctl cluster start"),
-        Advice::from("kubectl delete --namespace a pod/b"),
+        shell(("mv a 'b; c'; ", raftctl("cluster up").with("-d"))),
+        shell((invite, raftctl("join").with("-"), " && systemctl restart n1")),
+        shell("RAFTCTL_IDENTITY='a b' raftctl cluster start"),
+        shell("kubectl delete --namespace a pod/b"),
     ] {
         let (line, advice) = (advice.to_string(), Advice::from(("replace it: ", advice, "; then wait")));
-        assert_commands(&lines, advice.to_string(), &[(&line, Changes)]);
         assert_commands(&lines, advice, &[(&line, Changes)]);
     }
 }
@@ -231,7 +231,7 @@ fn a_command_for_another_machine_is_not_ready_to_run() {
     lines.mean(|_, _| Some(Missing::Machine));
     let expected = [("raftctl cluster start", Template)];
     assert_commands(&lines, raftctl("cluster start"), &expected);
-    assert_commands(&lines, lines.fix(raftctl("cluster start").into()), &expected);
+    assert_commands(&lines, lines.complete(raftctl("cluster start").into()), &expected);
 }
 
 #[test]

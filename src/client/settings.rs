@@ -132,7 +132,7 @@ impl Client {
             if settings == in_force.settings && in_force.is_committed {
                 return Ok(in_force.at);
             }
-            let change = Box::new(SettingsChange::new(settings, Some(in_force.at)));
+            let change = Box::new(SettingsChange { settings, only_if: Some(in_force.at) });
             let left = deadline.saturating_duration_since(Instant::now());
             match self.call(RequestBody::ChangeSettings(change), Aim::Leader, left).await {
                 Ok(Reply { answer: Answer::Administered(AdministrationAnswer::Changed { at }), .. }) => return Ok(at),

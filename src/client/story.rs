@@ -216,7 +216,7 @@ impl Subscription {
     async fn request_records(&mut self, mut connection: ClientConnection) -> Result<String, Dropped> {
         let (mut wait, mut offset_us) = (Duration::ZERO, None);
         loop {
-            let request = StoryRequest::new(self.place, self.closeness == Closeness::Details, wait);
+            let request = StoryRequest { after: self.place, detailed: self.closeness == Closeness::Details, wait };
             let sent_us = since_boot_us();
             if let Err(lost) = connection.send([Request { id: 1, ask: RequestBody::Story(request) }]) {
                 return Ok(lost.to_string());

@@ -870,21 +870,15 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_is_a_problem_from_thirty_days_before_its_end() {
-        let problems = |node: &str, authority: &str| {
+    fn the_next_stop_is_the_earliest_end_of_a_certificate() {
+        let next_stop = |node: &str, authority: &str| {
             let mut answers = answers(&[1, 2, 3]);
             answers[1].1.as_mut().unwrap().cert_expires = Some(node.to_owned());
             answers[2].1.as_mut().unwrap().authority_expires = Some(authority.to_owned());
-            let view = view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH);
-            let found =
-                view.problems.iter().filter(|one| one.code.as_str() == "E0707").map(|one| one.node.clone()).collect();
-            (found, view.next_stop.expect("there is an end").what)
+            view_at(&answers, &BTreeMap::new(), jiff::Timestamp::UNIX_EPOCH).next_stop.expect("there is an end").what
         };
-        let n2 = "certificate of n2 expires".to_owned();
-        assert_eq!(problems("1970-02-01T00:00:00Z", "1980-01-01T00:00:00Z"), (Vec::new(), n2.clone()));
-        assert_eq!(problems("1970-01-30T00:00:00Z", "1980-01-01T00:00:00Z"), (vec![Some("n2".to_owned())], n2));
-        let authority = "certificate of the CA expires".to_owned();
-        assert_eq!(problems("1970-03-01T00:00:00Z", "1970-01-30T00:00:00Z"), (vec![None], authority));
+        assert_eq!(next_stop("1970-02-01T00:00:00Z", "1980-01-01T00:00:00Z"), "certificate of n2 expires");
+        assert_eq!(next_stop("1970-03-01T00:00:00Z", "1970-01-30T00:00:00Z"), "certificate of the CA expires");
     }
 
     #[test]

@@ -127,16 +127,6 @@ pub fn unit_name(cluster: &str, node: &str) -> String {
 }
 
 impl Release {
-    /// Whether a new cluster with this release can be a successor. During an upgrade, the former binary creates it.
-    pub fn knows_successors(&self) -> bool {
-        self.former.as_ref().unwrap_or(&self.binary).understands() >= raftctl_raft::ENTRY_VERSION_OF_DECLARATIONS
-    }
-
-    /// The opposite, but false while the binary has not reached its host, which finds out its version.
-    pub fn predates_successors(&self) -> bool {
-        !self.binary.version.is_empty() && !self.knows_successors()
-    }
-
     /// A release outside of an upgrade.
     pub fn of(binary: Binary) -> Release {
         Release { binary, former: None, hold: None }

@@ -89,7 +89,17 @@ impl Place<'_> {
     /// # Errors
     /// A file cannot be moved.
     pub fn publish(&self) -> io::Result<()> {
-        publish_staged(self.directory, self.marker_file)
+        let (directory, marker_file) = (self.directory, self.marker_file);
+        let staging_dir = self.staging_dir();
+        sync(&staging_dir)?;
+        for name in names_in(&staging_dir)?.iter().filter(|name| *name != marker_file) {
+            fs::rename(staging_dir.join(name), directory.join(name))?;
+        }
+        sync(directory)?;
+        fs::rename(staging_dir.join(marker_file), directory.join(marker_file))?;
+        fs::remove_dir(&staging_dir)?;
+        sync(directory)?;
+        sync_parent(directory)
     }
 
     /// Keeps the files when this value is dropped.
@@ -117,23 +127,6 @@ impl Drop for Place<'_> {
             }
         }
     }
-}
-
-/// `Place::publish` for a staging directory that another process has filled.
-///
-/// # Errors
-/// A file cannot be moved.
-pub fn publish_staged(directory: &Path, marker_file: &str) -> io::Result<()> {
-    let staging_dir = directory.join(STAGING_DIRECTORY);
-    sync(&staging_dir)?;
-    for name in names_in(&staging_dir)?.iter().filter(|name| *name != marker_file) {
-        fs::rename(staging_dir.join(name), directory.join(name))?;
-    }
-    sync(directory)?;
-    fs::rename(staging_dir.join(marker_file), directory.join(marker_file))?;
-    fs::remove_dir(&staging_dir)?;
-    sync(directory)?;
-    sync_parent(directory)
 }
 
 /// The staging directory that a killed command has left here. None if there is none, or if another command uses it now.

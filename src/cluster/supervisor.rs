@@ -27,7 +27,7 @@ const TAKES_PROGRAMS: &str = ".takes-programs";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
     pub node: String,
-    /// None if the command is an older version.
+    /// None if the request cannot be read.
     pub program: Option<PathBuf>,
 }
 

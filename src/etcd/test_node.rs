@@ -18,7 +18,7 @@ use raftctl_transport::identity::Authority;
 use tempfile::TempDir;
 use tokio::sync::mpsc;
 
-use raftctl_node::{EtcdSetup, NodeOptions, Supervision, run_until};
+use raftctl_node::{EtcdSetup, NodeOptions, Supervision, run};
 
 const CLUSTER: ClusterId = ClusterId(7);
 const NODE: NodeId = NodeId(1);
@@ -55,7 +55,7 @@ impl TestNode {
         let ((shutdown, ends), (sender, setups)) = (mpsc::channel(1), channel());
         let thread = thread::spawn(move || {
             SETUP.set(Some(sender));
-            run_until(&options, hand_over, ends).expect("it runs until it is told to stop");
+            run(&options, hand_over, Some(ends)).expect("it runs until it is told to stop");
         });
         let setup = setups.recv().expect("the node starts");
         (TestNode { shutdown, thread: Some(thread), _directory: directory }, setup)

@@ -347,14 +347,12 @@ pub struct Examined {
     /// False if the node is damaged, recovering, outdated, superseded or removed.
     pub can_vote: bool,
     pub damage: Option<String>,
-    /// An agent before version 0.4.0 sends none of the following.
-    pub last_write_term: Option<u64>,
-    pub outline: Option<Outline>,
-    pub witnesses: Option<Vec<NamedWitness>>,
+    pub last_write_term: u64,
+    pub outline: Outline,
+    pub witnesses: Vec<NamedWitness>,
     /// The note that names the cluster that has replaced this one.
     pub successor: Option<String>,
-    /// An agent of 0.5.0 or earlier does not report them.
-    pub stores: Option<Vec<String>>,
+    pub stores: Vec<String>,
 }
 
 impl From<Log> for Examined {
@@ -372,8 +370,8 @@ impl From<Log> for Examined {
             members: log.members,
             can_vote: log.can_vote,
             damage: log.damage,
-            last_write_term: Some(log.last_write.term.0),
-            outline: Some(log.outline),
+            last_write_term: log.last_write.term.0,
+            outline: log.outline,
             witnesses: log.witnesses,
             successor: log.successor,
             stores: log.stores,
@@ -390,8 +388,8 @@ impl Examined {
             record: None,
             cluster_id: self.cluster_id,
             node: self.node,
-            outline: self.outline.unwrap_or_else(|| Outline::ending_at(LogId::new(self.index, self.term))),
-            last_write: LogId::new(self.last_write, self.last_write_term.unwrap_or(self.term)),
+            outline: self.outline,
+            last_write: LogId::new(self.last_write, self.last_write_term),
             time: self.time,
             voter_sets: self.voter_sets,
             members: self.members,

@@ -44,9 +44,8 @@ const COMMAND: &str = command!("");
 /// Also reports the SHA-256 of the installed agent, after a colon. Its path does not prove its content.
 const COMMAND_WITH_HASH: &str = command!("[ $i = yes ] && h=$(sha256sum $a 2>/dev/null) && i=yes:${h%% *}; ");
 
-/// What shells and loaders print about a binary for another system. The last is from version 0.1, which has no agent.
-const CANNOT_RUN: &[&str] =
-    &["GLIBC", "format error", "not found", "shared libraries", "Illegal instruction", Code::UnknownCommand.as_str()];
+/// What shells and loaders print about a binary for another system.
+const CANNOT_RUN: &[&str] = &["GLIBC", "format error", "not found", "shared libraries", "Illegal instruction"];
 
 /// What shells print if a mount option or a policy forbids a program.
 const FORBIDDEN: &[&str] = &[": Permission denied", ": Operation not permitted"];

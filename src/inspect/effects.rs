@@ -179,12 +179,6 @@ impl Effects {
         }
     }
 
-    /// The effect of the write at this index. None if the files do not lead to the state before it, or if that state is
-    /// larger than the limit.
-    pub fn at(&mut self, index: Index) -> Option<Effect> {
-        self.find(index).ok()
-    }
-
     /// The effect of the write at this index.
     ///
     /// # Errors

@@ -73,15 +73,6 @@ pub enum FindError {
     UncheckedRevision { number: u64 },
 }
 
-/// A moment for `state_at`. `Target` can also name revisions of etcd.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Moment {
-    /// After this entry, whose index is also the revision of what it wrote.
-    After(Index),
-    /// At this time, in milliseconds since 1970. Leaders write the time of their clock into each entry.
-    At { wall_ms: u64 },
-}
-
 /// The state of a cluster after one of its entries.
 #[derive(Clone, Debug)]
 pub struct EarlierState {
@@ -93,16 +84,6 @@ pub struct EarlierState {
     pub wall_ms: Option<u64>,
     /// Whether entries after the snapshot are calls of the user's program.
     pub lacks_calls: bool,
-}
-
-/// Why the state at a moment is not available.
-#[derive(Debug, thiserror::Error)]
-pub enum MomentError {
-    #[error(transparent)]
-    Replay(#[from] ReplayError),
-    /// `wall_ms` is the time of `first`.
-    #[error("the oldest entry that is left, {first}, was written later")]
-    BeginsLater { first: Index, wall_ms: u64 },
 }
 
 impl Search<'_> {
@@ -251,42 +232,6 @@ pub fn find_state(
 pub(super) fn not_after_etcd_revision(number: u64, backup: Option<&Loaded>) -> Index {
     let backup = backup.filter(|backup| backup.image.map().etcd_revision() <= number);
     backup.map_or(Index(number), |backup| backup.meta.last.index.max(Index(number)))
-}
-
-/// Finds the state at a moment, but not after the entry `up_to`. `backup` is used if no snapshot beside the log is old
-/// enough. Of the readings of an ambiguous time, this takes the earliest one; `find_state` refuses such a time.
-///
-/// # Errors
-/// The log does not reach back to that moment, or is damaged before it.
-pub fn state_at(
-    source: &Source,
-    moment: Moment,
-    up_to: Index,
-    backup: Option<&Loaded>,
-    progress: &Progress<'_>,
-) -> Result<EarlierState, MomentError> {
-    let to = match moment {
-        Moment::After(index) => index,
-        Moment::At { wall_ms } => last_written(source, wall_ms, progress)?.min(up_to),
-    };
-    let mut cursor = Cursor::open(source, to, backup, progress)?;
-    cursor.run_to(to)?;
-    Ok(cursor.state())
-}
-
-/// The last entry that was surely written by this time.
-///
-/// # Errors
-/// The log cannot be read, or all its entries are later.
-pub fn last_written(source: &Source, wall_ms: u64, progress: &Progress<'_>) -> Result<Index, MomentError> {
-    let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or(0);
-    match last_at(source, wall_ms, &Search::new(Index(u64::MAX), now_ms), progress) {
-        Ok(index) | Err(FindError::TwoTimes { earliest: index, .. }) => Ok(index),
-        Err(FindError::Replay(ReplayError::Ends { last })) => Ok(last.index),
-        Err(FindError::Replay(error)) => Err(error.into()),
-        Err(FindError::BeginsLater { first, wall_ms }) => Err(MomentError::BeginsLater { first, wall_ms }),
-        Err(_) => Err(ReplayError::BeginsLater { first: Index(1) }.into()),
-    }
 }
 
 /// A replay that also collects what a snapshot has besides the state machine.

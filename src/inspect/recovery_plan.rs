@@ -106,18 +106,11 @@ pub enum Mismatch {
 }
 
 impl Plan {
-    /// # Errors
-    /// The cluster can still elect a leader, or the scans and `lost` do not match the members.
-    pub fn make(survivors: Vec<Scan>, lost: &[String]) -> Result<Plan, PlanError> {
-        Plan::make_with_ids(survivors, &[], lost)
-    }
-
-    /// Like `make`, but tells apart members with the same name, as after a replacement. That needs the `ids` of every
-    /// scan, in their order.
+    /// With the `ids` of every scan, in their order, it tells apart members with the same name, as after a replacement.
     ///
     /// # Errors
-    /// As for `make`.
-    pub fn make_with_ids(survivors: Vec<Scan>, ids: &[MemberIds], lost: &[String]) -> Result<Plan, PlanError> {
+    /// The cluster can still elect a leader, or the scans and `lost` do not match the members.
+    pub fn make(survivors: Vec<Scan>, ids: &[MemberIds], lost: &[String]) -> Result<Plan, PlanError> {
         let ids = Ids::of(&survivors, ids);
         let decision = decide(&member_logs(&survivors, &ids));
         let scanned: Vec<NodeId> = decision.ranking.iter().map(|at| ids.own[*at]).collect();
@@ -343,7 +336,7 @@ mod tests {
     fn the_later_term_wins_over_the_longer_log_and_the_plan_lists_the_entries_of_the_others() {
         let longer = scan(1, &[(1, 1, 1), (2, 2, 9)], 5);
         let later = scan(2, &[(1, 1, 1), (2, 2, 6), (3, 7, 8)], 4);
-        let plan = Plan::make(vec![longer, later], &lost("n3 n4 n5")).expect("a plan");
+        let plan = Plan::make(vec![longer, later], &[], &lost("n3 n4 n5")).expect("a plan");
         assert_eq!(plan.chosen, "n2");
         let held = Loss { first: 7, last: Some(9), term: Some(2), held_by: lost("n1"), committed: false };
         let unknown = Loss { first: 9, last: None, term: None, held_by: Vec::new(), committed: false };
@@ -354,21 +347,24 @@ mod tests {
     #[test]
     fn a_log_that_contradicts_a_committed_entry_is_not_chosen() {
         let whole = Scan { term: 4, ..scan(1, &[(1, 1, 1), (2, 2, 9)], 9) };
-        let plan = Plan::make(vec![scan(2, &[(1, 1, 1), (3, 2, 3)], 1), whole], &lost("n3 n4 n5")).expect("a plan");
+        let plan =
+            Plan::make(vec![scan(2, &[(1, 1, 1), (3, 2, 3)], 1), whole], &[], &lost("n3 n4 n5")).expect("a plan");
         assert_eq!(plan.chosen, "n1");
     }
 
     #[test]
     fn a_loss_that_a_survivor_knows_to_be_committed_is_reported_as_committed() {
         let whole = scan(1, &[(1, 1, 1), (2, 2, 9)], 9);
-        let plan = Plan::make(vec![whole, scan(2, &[(1, 1, 1), (3, 2, 3)], 3)], &lost("n3 n4 n5")).expect("a plan");
+        let plan =
+            Plan::make(vec![whole, scan(2, &[(1, 1, 1), (3, 2, 3)], 3)], &[], &lost("n3 n4 n5")).expect("a plan");
         assert_eq!((plan.chosen.as_str(), plan.losses[0].first, plan.losses[0].committed), ("n2", 2, true));
     }
 
     #[test]
     fn logs_of_different_histories_are_named() {
         let forked = |other: Scan| {
-            let plan = Plan::make(vec![scan(1, &[(1, 1, 1), (3, 2, 9)], 9), other], &lost("n3 n4 n5")).expect("a plan");
+            let plan =
+                Plan::make(vec![scan(1, &[(1, 1, 1), (3, 2, 9)], 9), other], &[], &lost("n3 n4 n5")).expect("a plan");
             plan.forked().len()
         };
         assert_eq!(forked(scan(2, &[(1, 1, 1), (2, 2, 5)], 5)), 1, "both have committed entry 2");
@@ -381,7 +377,7 @@ mod tests {
     fn logs_that_begin_after_snapshots_share_the_entries_before_them() {
         let short = scan(1, &[(2, 50, 60)], 55);
         let long = scan(2, &[(2, 20, 60), (3, 61, 62)], 60);
-        let plan = Plan::make(vec![short, long], &lost("n3 n4 n5")).expect("a plan");
+        let plan = Plan::make(vec![short, long], &[], &lost("n3 n4 n5")).expect("a plan");
         assert_eq!((plan.chosen.as_str(), plan.losses.len()), ("n2", 1), "{:?}", plan.losses);
     }
 
@@ -389,7 +385,7 @@ mod tests {
     fn the_undamaged_one_of_two_equally_long_logs_is_chosen() {
         let mut hurt = scan(1, &[(1, 1, 4)], 4);
         hurt.damage = Some("behind".to_owned());
-        let plan = Plan::make(vec![hurt, scan(2, &[(1, 1, 4)], 4)], &lost("n3 n4 n5")).expect("a plan");
+        let plan = Plan::make(vec![hurt, scan(2, &[(1, 1, 4)], 4)], &[], &lost("n3 n4 n5")).expect("a plan");
         assert_eq!(plan.chosen, "n2");
     }
 
@@ -399,13 +395,14 @@ mod tests {
         let damage = Some("hard state".to_owned());
         let alone = Scan { members: members.clone(), term: 0, damage, ..scan(1, &[(1, 1, 1), (2, 2, 7)], 5) };
         let behind = Scan { members, ..scan(2, &[(1, 1, 1), (2, 2, 5)], 4) };
-        assert_eq!(Plan::make(vec![behind, alone], &[]).map(|plan| plan.chosen), Ok("n1".to_owned()));
+        assert_eq!(Plan::make(vec![behind, alone], &[], &[]).map(|plan| plan.chosen), Ok("n1".to_owned()));
     }
 
     #[test]
     fn there_is_no_plan_if_a_quorum_is_left_or_too_little_is_known() {
         let one = |node| scan(node, &[(1, 1, 3)], 3);
-        let refused = |scans: Vec<Scan>, names: &[String]| Plan::make(scans, names).expect_err("refused").to_string();
+        let refused =
+            |scans: Vec<Scan>, names: &[String]| Plan::make(scans, &[], names).expect_err("refused").to_string();
         assert_eq!(refused(vec![], &[]), "no scan was given");
         assert_eq!(refused(vec![one(1), one(1)], &[]), "n1 was given twice");
         assert_eq!(refused(vec![one(1), one(2), one(3)], &[]), "n1 n2 n3 survived, and seem able to elect a leader");
@@ -419,7 +416,7 @@ mod tests {
         joint.members.voters = vec![lost("n1 n2 n3"), lost("n3 n4 n5")];
         let mut second = one(2);
         second.members = joint.members.clone();
-        assert!(Plan::make(vec![joint, second], &lost("n3 n4 n5")).is_ok());
+        assert!(Plan::make(vec![joint, second], &[], &lost("n3 n4 n5")).is_ok());
     }
 
     #[test]
@@ -430,7 +427,7 @@ mod tests {
             one.members = ScannedMembers { index: 1, names: names.clone(), voters: vec![names] };
             Scan { damage: damage.map(str::to_owned), recovering, ..one }
         };
-        let make = |second: Scan| Plan::make(vec![of_three(1, None, false), second], &lost("n3"));
+        let make = |second: Scan| Plan::make(vec![of_three(1, None, false), second], &[], &lost("n3"));
         assert!(matches!(make(of_three(2, None, false)), Err(PlanError::Quorum { .. })));
         for second in [of_three(2, Some("behind"), false), of_three(2, None, true)] {
             assert_eq!(make(second).map(|plan| plan.chosen), Ok("n1".to_owned()));
@@ -443,7 +440,7 @@ mod tests {
             let damage = Some(format!("{path}/log/1.wal at byte 60: record: the checksum is wrong"));
             Scan { damage, ..scan(2, &[(1, 1, 4)], 4) }
         };
-        let plan = Plan::make(vec![under("nodes/n2/data")], &lost("n1 n3 n4 n5")).expect("a plan");
+        let plan = Plan::make(vec![under("nodes/n2/data")], &[], &lost("n1 n3 n4 n5")).expect("a plan");
         assert_eq!(plan.check_against(&under("/srv/raft/n2/data")), Ok(()));
         let repaired = Scan { damage: None, ..under("") };
         assert!(matches!(plan.check_against(&repaired), Err(Mismatch::Changed { .. })));
@@ -452,7 +449,7 @@ mod tests {
     #[test]
     fn a_plan_that_was_edited_and_a_directory_that_moved_are_noticed() {
         let chosen = scan(2, &[(1, 1, 4)], 4);
-        let plan = Plan::make(vec![scan(1, &[(1, 1, 3)], 3), chosen.clone()], &lost("n3 n4 n5")).expect("a plan");
+        let plan = Plan::make(vec![scan(1, &[(1, 1, 3)], 3), chosen.clone()], &[], &lost("n3 n4 n5")).expect("a plan");
         assert_eq!(plan.check_against(&chosen), Ok(()));
         let moved = scan(2, &[(1, 1, 5)], 4);
         assert!(matches!(plan.check_against(&moved), Err(Mismatch::Moved { .. })));

@@ -48,7 +48,7 @@ pub use self::sources::Sources;
 use raftctl_kv::codec::Settings;
 use raftctl_kv::state_machine::StateMachine;
 
-use super::log::{Progress, Source};
+use super::log::Progress;
 use super::moment::Target;
 
 /// What was found in the directories.
@@ -74,8 +74,6 @@ enum Until {
 pub enum RescueError {
     #[error("{path} contains no etcd files")]
     NoMember { path: String },
-    #[error("{one} and {other} belong to different clusters")]
-    Clusters { one: String, other: String },
     #[error("no database can be read, and no log begins with the first entry of the cluster")]
     NoState { damage: Vec<String> },
     #[error("{explanation}")]
@@ -89,21 +87,6 @@ pub enum RescueError {
     Ambiguous { number: u64, is_before: bool },
     #[error("{explanation}")]
     TooLong { explanation: String },
-}
-
-/// Merges what the members at these places have. `settings` limit the history that the state keeps.
-///
-/// # Errors
-/// See `RescueError`. Damage is no error, but part of the report.
-pub fn rescue(sources: &[Source], settings: &Settings, progress: &Progress<'_>) -> Result<Rescued, RescueError> {
-    let sources = Sources { members: sources.to_vec(), ..Sources::default() };
-    rescue_at(&sources, Target::End, settings, progress).map_err(|error| match error {
-        RescueError::Histories { histories, are_clusters: true, .. } => {
-            let [one, other] = [0, 1].map(|at| histories[at].paths[0].display().to_string());
-            RescueError::Clusters { one, other }
-        }
-        error => error,
-    })
 }
 
 /// As `rescue`, for what `Sources::find` has found, and perhaps only up to an earlier moment.

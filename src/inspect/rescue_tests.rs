@@ -3,6 +3,7 @@
 use raftctl_kv::codec::etcd_log::{Records, crc32c};
 
 use super::super::etcd_samples::Cluster;
+use super::super::log::Source;
 use super::*;
 
 impl Cluster {
@@ -50,7 +51,7 @@ impl Cluster {
 
     fn rescue(&self, members: &[usize]) -> Result<Rescued, RescueError> {
         let sources: Vec<Source> = members.iter().map(|at| Source::at(&self.members[*at])).collect();
-        rescue(&sources, &Settings::default(), &|_| {})
+        rescue_end(&sources)
     }
 }
 
@@ -135,11 +136,16 @@ fn a_later_term_without_committed_entries_is_another_history_even_beside_a_damag
     assert!(matches!(cluster.rescue(&[0, 2]), Err(RescueError::Histories { .. })));
 }
 
+fn rescue_end(members: &[Source]) -> Result<Rescued, RescueError> {
+    let sources = Sources { members: members.to_vec(), ..Sources::default() };
+    rescue_at(&sources, Target::End, &Settings::default(), &|_| {})
+}
+
 #[test]
 fn places_without_a_member_are_refused() {
     let cluster = Cluster::new();
     let sources = [Source::at(&cluster.members[0]), Source::at(cluster.members[0].join(".."))];
-    let refused = rescue(&sources, &Settings::default(), &|_| {}).unwrap_err();
+    let refused = rescue_end(&sources).unwrap_err();
     assert!(matches!(refused, RescueError::NoMember { .. }), "{refused}");
 }
 
@@ -215,7 +221,7 @@ fn a_database_with_any_broken_page_gives_what_it_still_has_and_says_what_is_miss
         noise[page * 4_096..][..4_096].iter_mut().enumerate().for_each(|(at, byte)| *byte = (at * 31) as u8);
         for (way, bytes) in [("zeroed", &zeroed[..]), ("noise", &noise), ("cut", &whole[..page * 4_096])] {
             std::fs::write(&lone, bytes).unwrap();
-            let Ok(rescued) = rescue(&[Source::at(&lone)], &Settings::default(), &|_| {}) else { continue };
+            let Ok(rescued) = rescue_end(&[Source::at(&lone)]) else { continue };
             came_back += usize::from(rescued.report.keys > 0);
             check_pages(&rescued, &history, &format!("page {page} {way}"));
         }

@@ -81,12 +81,7 @@ impl Piece {
     }
 }
 
-/// Packs the changes into as few transactions as the limits allow. `bytes_max`: what one request may have.
-pub fn pieces(changes: Vec<Change>, bytes_max: u64) -> Vec<Piece> {
-    pieces_of(changes.into_iter(), bytes_max).collect()
-}
-
-/// As `pieces`, but with only one piece in memory at a time.
+/// Packs the changes into as few transactions as the limits allow, one at a time. `bytes_max`: what one request may have.
 pub fn pieces_of(changes: impl Iterator<Item = Change>, bytes_max: u64) -> impl Iterator<Item = Piece> {
     let mut changes = changes.peekable();
     core::iter::from_fn(move || {
@@ -112,6 +107,10 @@ mod tests {
     use raftctl_kv::state_machine::StoreRequest;
 
     use super::*;
+
+    fn pieces(changes: Vec<Change>, bytes_max: u64) -> Vec<Piece> {
+        pieces_of(changes.into_iter(), bytes_max).collect()
+    }
 
     #[test]
     fn only_puts_whose_lease_has_ended_are_removed() {

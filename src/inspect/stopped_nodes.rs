@@ -242,7 +242,7 @@ impl<'a> StoppedNodes<'a> {
             index => Err(FindError::Beyond { last: index }),
         };
         let ask_from = |oldest| self.ask_each(now_ms, |at, search| ask(at, &Search { oldest, ..*search }));
-        let backup = self.labelled_backup().map(|(index, label)| OldestState::new(index, label.saved_ms));
+        let backup = self.labelled_backup().map(|(index, label)| OldestState { index, wall_ms: label.saved_ms });
         let found = match ask_from(None) {
             Err((_, error)) if !error.is_ambiguous() && backup.is_some() => ask_from(backup),
             found => found,

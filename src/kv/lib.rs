@@ -1,8 +1,8 @@
 //! The replicated key-value store as values and bytes: its state machine, the requests of its clients, and their
 //! encoding. Pure: it has no clock, file, socket or thread.
 //!
-//! `codec` is in this crate because the library's types of `state_machine` are `#[non_exhaustive]`. Only their own
-//! crate can match them without a wildcard, so a new variant or field does not compile until it has an encoding.
+//! `codec` is in this crate because it needs the private parts of `state_machine`. It matches all types without a
+//! wildcard, so a new variant or field does not compile until it has an encoding.
 
 #![forbid(unsafe_code)]
 

@@ -148,7 +148,7 @@ mod tests {
             assert_eq!(ReadCost::of_query(machine.map(), &query, false).is_long(), expected, "{query:?}");
         }
         assert!(ReadCost::of_query(machine.map(), &lease(1), true).is_long());
-        machine.find(&range("few/", 3), None).expect("the history reaches it");
+        machine.find_within(None, None, &range("few/", 3), None).expect("the history reaches it");
         let is_long = |prefix| ReadCost::of_query(machine.map(), &range(prefix, 3), false).is_long();
         assert!(!is_long("few/"), "the first read has indexed the changes");
         assert!(is_long("many/"), "all of its keys came later");

@@ -52,7 +52,7 @@ fn damage_to_each_part_is_found_even_after_that_part_was_used_and_can_be_salvage
         assert_eq!(machine.verify(), Err(later));
 
         let mut decoder = ImageDecoder::new(u64::MAX, 100);
-        encode_image(&machine.salvaged(), &mut |piece| decoder.feed(piece)).unwrap();
+        encode_image(None, &machine.salvaged(), &mut |piece| decoder.feed(piece)).unwrap();
         let restored = decoder.finish().unwrap();
         assert_eq!(restored.verify(), Ok(()));
         assert_eq!((restored.map().len(), restored.map().leases().len()), (301, 1));

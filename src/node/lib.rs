@@ -84,7 +84,7 @@ pub use principal::{Port, Principal, Principals};
 pub use program::MakeProcess;
 pub use resources::{LIMIT_REACHED, bytes_below};
 pub use services::{EtcdSetup, Running, ServeEtcd};
-pub use start::{Finished, NodeError, NodeOptions, SecretFingerprint, Supervision, run, run_until, run_with_etcd};
+pub use start::{Finished, NodeError, NodeOptions, SecretFingerprint, Supervision, run};
 pub use state_queries::{Changes, NO_CONNECTION, StateHandle, StateQueryError, View};
 
 pub use raftctl_replica::serving::{Condition, Obstacle};

@@ -195,7 +195,7 @@ impl NativeClients {
                 status.problems.iter_mut().filter(|problem| problem.client.as_ref() != Some(&connection.principal.name))
             {
                 if let Some((_, message)) = anonymous.iter().find(|(code, _)| *code == problem.code) {
-                    problem.message = (*message).to_owned();
+                    (problem.message, problem.client) = ((*message).to_owned(), None);
                 }
             }
         }
@@ -430,7 +430,7 @@ mod tests {
             write(encode_request(&StoreRequest::Call { call: b"{}".into() })),
             write(encode_request(&StoreRequest::ChangeUsers(UserChange::TurnOff))),
             RequestBody::Query(Bytes::new()),
-            RequestBody::ChangeSettings(Box::new(SettingsChange::new(Settings::default(), None))),
+            RequestBody::ChangeSettings(Box::new(SettingsChange { settings: Settings::default(), only_if: None })),
             RequestBody::SetWitness(String::new()),
             RequestBody::ProbeWitness { address: String::new(), marker: 0 },
             RequestBody::Story(Default::default()),

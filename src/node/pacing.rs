@@ -5,7 +5,8 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use raftctl_kv::api::{ClientId, Request, RequestBody};
+use crate::scheduling::command_of;
+use raftctl_kv::api::{ClientId, Request};
 use raftctl_kv::codec::entry::plain_put;
 use raftctl_kv::state_machine::{KeyValueMap, SessionLimits};
 use raftctl_memory::{AnswerWindow, LARGE_BYTES, RETRY_AFTER};
@@ -160,12 +161,5 @@ impl Pace {
             self.commands.remove(&(command_bytes, id));
             self.expected_bytes -= expected;
         }
-    }
-}
-
-fn command_of(request: &Request) -> Option<&[u8]> {
-    match &request.ask {
-        RequestBody::Write(command) | RequestBody::Traced(command) => Some(command),
-        _ => None,
     }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use raftctl_kv::api::{Answer, ClientId, Consistency, Refused, Response};
-use raftctl_kv::codec::client::{Question, decode_query, encode_found, encode_page};
+use raftctl_kv::codec::client::{Question, decode_query, encode_page};
 use raftctl_kv::read_cost::{ReadCost, SHORT_BYTES_MAX};
 use raftctl_kv::state_machine::queries::PART_BYTES_MAX;
 use raftctl_kv::state_machine::{Need, Prefixes, QueryResponse, StateMachine, StoreQuery};
@@ -253,7 +253,7 @@ impl Search {
     fn find(self) -> Searched {
         let (StoreQuery::Range { query, skip }, Some(page)) = (&self.query, &self.page) else {
             let found = self.state.find_within(self.prefixes.as_ref(), self.user.as_deref(), &self.query, self.now_ms);
-            return Searched { result: encode_found(found), listed: None };
+            return Searched { result: encode_page(found, Vec::new()), listed: None };
         };
         let found = page.source.page(query, *skip, page.bytes_max);
         let goes_on = found.as_ref().is_ok_and(|found| found.more && (found.entries.len() as u64) < page.listed_max);
@@ -286,7 +286,7 @@ async fn read_program(
     let late = || Err(format!("the program did not answer for {} s", PROGRAM_READ_TIME_MAX.as_secs()));
     let answer =
         answer.unwrap_or_else(|_| late()).map_err(|because| Refused::Unavailable { because: because.into() })?;
-    Ok(Answer::Found { result: encode_found(Ok(QueryResponse::Program(answer))), at })
+    Ok(Answer::Found { result: encode_page(Ok(QueryResponse::Program(answer)), Vec::new()), at })
 }
 
 fn refused(error: StateQueryError) -> Refused {

@@ -108,7 +108,9 @@ impl Quotas {
 
     /// Empty unless this node leads.
     pub fn report(&self) -> Vec<QuotaUse> {
-        let of = |(name, used): (&String, &u64)| Some(QuotaUse::new(name.clone(), *used, self.declared.get(name)?.1));
+        let of = |(name, used): (&String, &u64)| {
+            Some(QuotaUse { name: name.clone(), stored_bytes: *used, quota_bytes: self.declared.get(name)?.1 })
+        };
         self.used.iter().filter_map(of).collect()
     }
 

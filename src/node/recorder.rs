@@ -698,7 +698,7 @@ mod tests {
     }
 
     fn request(after: StoryPlace, detailed: bool, wait_ms: u64) -> StoryRequest {
-        StoryRequest::new(after, detailed, Duration::from_millis(wait_ms))
+        StoryRequest { after, detailed, wait: Duration::from_millis(wait_ms) }
     }
 
     #[test]

@@ -170,7 +170,7 @@ fn judge_user(
     })
 }
 
-fn command_of(request: &Request) -> Option<&[u8]> {
+pub(crate) fn command_of(request: &Request) -> Option<&[u8]> {
     match &request.ask {
         RequestBody::Write(command) | RequestBody::Traced(command) => Some(command),
         _ => None,

@@ -178,10 +178,9 @@ pub struct EtcdUnusable {
 
 impl EtcdPort {
     /// None if no port is configured.
-    pub fn open(file: &NodeFile, serve: Option<ServeEtcd>) -> Option<Result<EtcdPort, EtcdUnusable>> {
+    pub fn open(file: &NodeFile, serve: ServeEtcd) -> Option<Result<EtcdPort, EtcdUnusable>> {
         let wanted = file.etcd?;
         let opened = || {
-            let serve = serve.ok_or_else(|| io::Error::other("this binary does not serve them"))?;
             let listener = free_port::bind(wanted.socket(), TcpListener::bind)?;
             listener.set_nonblocking(true)?;
             Ok(EtcdPort { address: wanted.with_port(listener.local_addr()?.port()), listener, serve })

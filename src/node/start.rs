@@ -119,37 +119,14 @@ pub enum Finished {
     Removed,
 }
 
-/// Runs one node until it gets a signal or cannot continue.
+/// Runs one node until it gets a signal or cannot continue. `serve` serves programs written for etcd, if `node.yaml` has
+/// an address for that. Tests run nodes in their own process, so a message on `stop` can replace the signals.
 ///
 /// # Errors
 /// Why it could not start, or why it had to stop by itself, for example because its disk failed (R60).
-pub fn run(options: &NodeOptions) -> Result<Finished, NodeError> {
-    run_serving(options, Hooks { serve: None, stop: None })
-}
-
-/// As `run`, and lets `serve` serve programs written for etcd, if `node.yaml` has an address for that.
-///
-/// # Errors
-/// As `run`.
-pub fn run_with_etcd(options: &NodeOptions, serve: ServeEtcd) -> Result<Finished, NodeError> {
-    run_serving(options, Hooks { serve: Some(serve), stop: None })
-}
-
-/// As `run_with_etcd`, but a message on `stop` ends the node instead of a signal. Tests run nodes in their own process.
-pub fn run_until(options: &NodeOptions, serve: ServeEtcd, stop: mpsc::Receiver<()>) -> Result<Finished, NodeError> {
-    run_serving(options, Hooks { serve: Some(serve), stop: Some(stop) })
-}
-
-/// What the caller adds to a node.
-struct Hooks {
-    serve: Option<ServeEtcd>,
-    /// Replaces the signals.
-    stop: Option<mpsc::Receiver<()>>,
-}
-
-fn run_serving(options: &NodeOptions, hooks: Hooks) -> Result<Finished, NodeError> {
+pub fn run(options: &NodeOptions, serve: ServeEtcd, stop: Option<mpsc::Receiver<()>>) -> Result<Finished, NodeError> {
     // The process of a test, or of a user's program, keeps its own allocator settings.
-    if hooks.stop.is_none() && options.program.is_none() {
+    if stop.is_none() && options.program.is_none() {
         prepare_heap();
     }
     prepare_supervision(options)?;
@@ -169,13 +146,13 @@ fn run_serving(options: &NodeOptions, hooks: Hooks) -> Result<Finished, NodeErro
         log.line(Level::Warn, &format!("cannot raise the open file limit: {error}"));
     }
     // These concern the whole process, so a node that shares its process leaves them alone.
-    if hooks.stop.is_none() {
+    if stop.is_none() {
         last_failure::name_entry_on_panic(&options.dir, &log, options.echo);
         if let Err(error) = last_failure::turn_off_core_dumps() {
             log.line(Level::Warn, &format!("cannot turn off core dumps: {error}"));
         }
     }
-    let ended = open_and_run(options, &file, &log, hooks);
+    let ended = open_and_run(options, &file, &log, (serve, stop));
     // Missing data is plain to see, and a note about it would still be there once its disk is mounted.
     let has_data = layout::hard_state_file(&layout::data_dir(&options.dir)).exists();
     if let Some(error) = ended.as_ref().err().filter(|error| has_data && error.needs_replacement()) {
@@ -202,7 +179,12 @@ fn run_serving(options: &NodeOptions, hooks: Hooks) -> Result<Finished, NodeErro
     ended
 }
 
-fn open_and_run(options: &NodeOptions, file: &NodeFile, log: &Arc<Log>, hooks: Hooks) -> Result<Finished, NodeError> {
+fn open_and_run(
+    options: &NodeOptions,
+    file: &NodeFile,
+    log: &Arc<Log>,
+    hooks: (ServeEtcd, Option<mpsc::Receiver<()>>),
+) -> Result<Finished, NodeError> {
     if let Some(note) = layout::superseded(&options.dir).map_err(NodeError::RunFile)? {
         return Err(NodeError::Superseded(note));
     }
@@ -308,7 +290,7 @@ async fn run_until_stopped(
     memory: MemoryMonitor,
     identity: Identity,
     log: Arc<Log>,
-    Hooks { serve, stop }: Hooks,
+    (serve, stop): (ServeEtcd, Option<mpsc::Receiver<()>>),
 ) -> Result<Finished, NodeError> {
     let system = |what| move |source| NodeError::System { what, source };
     let mut shutdown = match stop {
@@ -412,7 +394,7 @@ fn start_transport(
         None => TcpPort::Own,
     };
     let (sender, events) = mpsc::channel(EVENTS_MAX);
-    let transport = Transport::start_with(setup, &tcp, Arc::clone(budget), sender).map_err(NodeError::Bind)?;
+    let transport = Transport::start(setup, &tcp, Arc::clone(budget), sender).map_err(NodeError::Bind)?;
     if let Some(error) = transport.tcp_error() {
         let what = format!("clients can connect only over UDP: cannot use TCP at {}: {error}", transport.local_addr());
         log.problem(Level::Warn, TCP_UNUSABLE, &what);

@@ -422,7 +422,7 @@ mod tests {
             started: "1970-01-01T00:01:00Z".to_owned(),
             authority_expires: Some("1970-01-01T00:02:00Z".to_owned()),
             version: "0.1.0".to_owned(),
-            standings: vec![(NodeId(0), raftctl_kv::api::MemberHealth::KeepsUp)],
+            standings: [40, 39].map(|id| (NodeId(id), raftctl_kv::api::MemberHealth::KeepsUp)).to_vec(),
             ..NodeStatus::default()
         };
         let mut answers = Tally::default();

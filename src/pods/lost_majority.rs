@@ -255,7 +255,7 @@ fn read_survivor(pod: &Pod, directory: &Path) -> Result<Survivor, String> {
             && !source.is_behind_archive(),
         is_damaged,
         has_ca_key: has_ca_key(directory),
-        outline: Some(log.outline),
+        outline: log.outline,
     })
 }
 

@@ -335,7 +335,7 @@ impl Archive {
         let source = Source::of_node(&self.shown, files.finish().map_err(unusable)?);
         Ok(Downloaded {
             source,
-            oldest: OldestState::new(Index(base.last), base.since_ms),
+            oldest: OldestState { index: Index(base.last), wall_ms: base.since_ms },
             last: Index(last),
             base,
             _scratch: scratch,

@@ -86,7 +86,6 @@ impl Request<'_> {
             ended: Some(log.cluster_id),
             may_be_copies: false,
             are_all_seen: !self.has_silent_pods,
-            has_old_binary: false,
         };
         replacer.decide(frontend, nodes, None)?;
         Ok(Allowed { replacer, consequences })

@@ -86,7 +86,7 @@ impl RemoteLog {
     /// See `Client::file_part`.
     pub fn part(&self, name: &str, offset: u64, length: usize) -> Result<Bytes, ClientError> {
         let length = u32::try_from(length).unwrap_or(u32::MAX).min(SNAPSHOT_PART_BYTES_MAX);
-        let part = FilePart::new(name.to_owned(), offset, length);
+        let part = FilePart { name: name.to_owned(), offset, length };
         self.with_client(async |client| client.file_part(self.node, part, self.timeout).await)
     }
 

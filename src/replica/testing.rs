@@ -688,7 +688,7 @@ pub(crate) fn content(replica: &Replica) -> Vec<Row> {
 
 fn image_bytes(replica: &Replica) -> Vec<u8> {
     let mut bytes = Vec::new();
-    let encoded: Result<(), Infallible> = encode_image(replica.machine(), &mut |piece| {
+    let encoded: Result<(), Infallible> = encode_image(None, replica.machine(), &mut |piece| {
         bytes.extend_from_slice(piece);
         Ok(())
     });

@@ -263,7 +263,7 @@ pub fn oldest_state(disk: &Arc<dyn Disk>, data_dir: &Path) -> Option<OldestState
     let first = walk.first_index()?;
     if first <= Index(1) {
         let time = |item| if let Item::Record { header, .. } = item { Some(header.wall_ms) } else { None };
-        return Some(OldestState::new(Index(1), walk.find_map(time)?));
+        return Some(OldestState { index: Index(1), wall_ms: walk.find_map(time)? });
     }
     let in_place = |place: PathBuf| {
         let names = disk.list(&place).unwrap_or_default().into_iter();
@@ -272,7 +272,7 @@ pub fn oldest_state(disk: &Arc<dyn Disk>, data_dir: &Path) -> Option<OldestState
     let snapshots = in_place(layout::snapshot_dir(data_dir)).chain(in_place(layout::kept_dir(data_dir)));
     let (base, path) = snapshots.filter(|(last, _)| last.index.next() >= first).min()?;
     let written = disk::changed_at(&path).ok()?.duration_since(UNIX_EPOCH).ok()?;
-    Some(OldestState::new(base.index, u64::try_from(written.as_millis()).ok()?))
+    Some(OldestState { index: base.index, wall_ms: u64::try_from(written.as_millis()).ok()? })
 }
 
 /// Whether the disk has too little room to keep anything.

@@ -107,7 +107,7 @@ mod tests {
         }
         std::fs::write(data.join("secret"), "secret").unwrap();
         let read = |name: &str, offset, length| {
-            read_part(&RealDisk, data, &FilePart::new(name.to_owned(), offset, length))
+            read_part(&RealDisk, data, &FilePart { name: name.to_owned(), offset, length })
                 .map(|bytes| String::from_utf8(bytes).unwrap())
         };
         let list = format!("{old} {}\n{new} {}\n", old.len(), new.len());

@@ -12,6 +12,7 @@
 //!
 //! This module knows only the bytes: `reader` reads segments, and `wal` appends to them.
 
+pub(crate) use raftctl_kv::codec::record::{u32_at, u64_at};
 use raftctl_raft::{ClusterId, Index, NodeId, StorageId, Term};
 
 /// First bytes of every segment.
@@ -232,14 +233,6 @@ pub(crate) fn check_block(block: &[u8]) -> Result<(), (u32, u32)> {
     let end = block.len() - 4;
     let (found, computed) = (u32_at(block, end), crc32fast::hash(&block[..end]));
     if found == computed { Ok(()) } else { Err((found, computed)) }
-}
-
-pub(crate) fn u32_at(bytes: &[u8], at: usize) -> u32 {
-    u32::from_le_bytes(bytes[at..at + 4].try_into().expect("four bytes are four bytes"))
-}
-
-pub(crate) fn u64_at(bytes: &[u8], at: usize) -> u64 {
-    u64::from_le_bytes(bytes[at..at + 8].try_into().expect("eight bytes are eight bytes"))
 }
 
 pub(crate) fn u128_at(bytes: &[u8], at: usize) -> u128 {

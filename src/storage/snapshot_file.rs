@@ -35,7 +35,7 @@ use raftctl_kv::codec::entry::{
     unverified_mark,
 };
 use raftctl_kv::codec::snapshot::overview::Overview;
-use raftctl_kv::codec::snapshot::{Details, Image, ImageDecoder, ImageError, ImageMemory, encode_image_beside};
+use raftctl_kv::codec::snapshot::{Details, Image, ImageDecoder, ImageError, ImageMemory, encode_image};
 use raftctl_kv::codec::{EntryError, Settings};
 use raftctl_kv::state_machine::ProgramState;
 use raftctl_raft::{ClusterId, Config, Index, LogId, SnapshotMeta, Term};
@@ -136,7 +136,7 @@ pub(crate) fn write_file(
     let header = encode_header(cluster, head, in_header);
     writer.put(&if is_unverified { label::with_fields(&header, &unverified_mark()) } else { header })?;
     let mut keys = ImageDecoder::for_keys();
-    encode_image_beside(details.as_ref(), image, &mut |piece| {
+    encode_image(details.as_ref(), image, &mut |piece| {
         writer.image(piece)?;
         keys.feed(piece).map_err(damaged_state)
     })?;

@@ -336,15 +336,11 @@ pub struct Transport {
 }
 
 impl Transport {
+    // Long because it names each field of `Shared`.
     /// Binds the port and starts the tasks. Must be called inside a tokio runtime. The receiver of the events should be
     /// a spawned task: waking the future that a current-thread runtime blocks on costs a system call each time.
-    pub fn start(setup: TransportSetup, events: mpsc::Sender<TransportEvent>) -> Result<Transport, BindError> {
-        Transport::start_with(setup, &TcpPort::Own, Arc::default(), events)
-    }
-
-    // Long because it names each field of `Shared`.
-    /// As `start`, with another source of TCP connections, and a budget that the caller keeps up to date.
-    pub fn start_with(
+    /// The caller keeps `budget` up to date.
+    pub fn start(
         setup: TransportSetup,
         tcp: &TcpPort,
         budget: Arc<budget::Budget>,

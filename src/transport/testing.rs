@@ -62,19 +62,22 @@ pub(crate) fn setup(authority: &Authority, id: u64, listen: SocketAddr, peers: V
 /// For the tests of other modules: node 2 without an event loop, and the identity of a client.
 pub fn node_and_client(port: &TcpPort) -> (Transport, Identity) {
     let authority = authority();
-    let started = Transport::start_with(
-        setup(&authority, 2, loopback(0), Vec::new()),
-        port,
-        Default::default(),
-        mpsc::channel(1).0,
-    );
+    let started =
+        Transport::start(setup(&authority, 2, loopback(0), Vec::new()), port, Default::default(), mpsc::channel(1).0);
     (started.expect("a loopback port is free"), client(&authority, "test"))
 }
 
 /// The same with nodes 1 and 2, which do not know each other.
 pub fn unconnected_nodes_and_client() -> ([Transport; 2], Identity) {
     let authority = authority();
-    let start = |id| Transport::start(setup(&authority, id, loopback(0), Vec::new()), mpsc::channel(1).0);
+    let start = |id| {
+        Transport::start(
+            setup(&authority, id, loopback(0), Vec::new()),
+            &TcpPort::Own,
+            Default::default(),
+            mpsc::channel(1).0,
+        )
+    };
     ([1, 2].map(|id| start(id).expect("a loopback port is free")), client(&authority, "test"))
 }
 

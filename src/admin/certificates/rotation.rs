@@ -168,13 +168,9 @@ pub fn finish_command(directory: Option<&Path>) -> Advice {
     raftctl("cert rotate").with(option).with("--finish").into()
 }
 
-/// Removes the old authority, once no node needs it.
-pub async fn finish(access: &impl Access, external: Option<ExternalAuthority<'_>>) -> Result<Rotated, Failure> {
-    finish_with(access, external, async { Ok(()) }).await
-}
-
-/// `finish`, which runs `urgent` as soon as the leader refuses the old authority, and before it waits for any member.
-pub async fn finish_with(
+/// Removes the old authority, once no node needs it. Runs `urgent` as soon as the leader refuses the old authority, and
+/// before it waits for any member.
+pub async fn finish(
     access: &impl Access,
     external: Option<ExternalAuthority<'_>>,
     urgent: impl Future<Output = Result<(), Failure>>,

@@ -3,7 +3,6 @@
 use raftctl_cluster::drive::Round;
 use raftctl_cluster::file_failures::check_output_file;
 use raftctl_cluster::plan::Goal;
-use raftctl_cluster::plan::action::ReplacementCheck;
 use raftctl_cluster::plan::remains::Log;
 use raftctl_cluster::replacing::evidence::OldNodes;
 use raftctl_diagnostic::Failure;
@@ -22,7 +21,11 @@ impl HostBackend<'_> {
         Ok(())
     }
 
-    pub(super) fn check_replacement(&self, wanted: ReplacementCheck, round: &Round) -> Result<(), Failure> {
+    pub(super) fn check_replacement(
+        &self,
+        wanted: Option<raftctl_raft::ClusterId>,
+        round: &Round,
+    ) -> Result<(), Failure> {
         let read = |log: &Log| {
             let request = Request::ReadHandover { data_dir: log.directory.clone() };
             self.hosts.fleet().at(&log.route).and_then(|machine| machine.session.ask(&request)).into()

@@ -252,7 +252,7 @@ impl Backend for HostBackend<'_> {
             Check::Store { routes, continues, members } => {
                 self.check_store(routes, *continues, members, &round.observed)
             }
-            Check::Replacement(wanted) => self.check_replacement(*wanted, round),
+            Check::Replacement { ended: wanted } => self.check_replacement(*wanted, round),
             Check::BackupSurvives => {
                 // This command may run on one of the hosts.
                 let context = self.workstation.saved_context()?.map(|saved| saved.directory);

@@ -3,7 +3,6 @@
 use raftctl_cluster::drive::Round;
 use raftctl_cluster::local::{LocalCluster, LocalNode};
 use raftctl_cluster::lost::{self, Loss};
-use raftctl_cluster::plan::action::ReplacementCheck;
 use raftctl_cluster::ports;
 use raftctl_cluster::process;
 use raftctl_cluster::replacing::evidence::OldNodes;
@@ -42,7 +41,7 @@ impl LocalBackend<'_> {
     pub(super) fn check_replacement(
         &self,
         replacer: &Replacer,
-        wanted: ReplacementCheck,
+        wanted: Option<raftctl_raft::ClusterId>,
         round: &Round,
     ) -> Result<(), Failure> {
         let remains = &round.observed.remains;

@@ -157,7 +157,7 @@ impl Backend for LocalBackend<'_> {
                 let folder = record.map(|record| format!("{}-{}", record.cluster, record.cluster_id));
                 check_store(&description.spec.backup(), folder)
             }
-            Check::Replacement(wanted) => {
+            Check::Replacement { ended: wanted } => {
                 let of_diff = Replacer::of_file(&self.cluster.name, Some(&description.spec), false);
                 self.check_replacement(self.options.replacer.unwrap_or(&of_diff), *wanted, round)
             }

@@ -58,7 +58,7 @@ const ZSH: &str = r#"
 #compdef raftctl
 _raftctl_complete() {
     local -a answers finished unfinished
-    answers=("${(@f)$(COMPLETE=zsh _RAFTCTL_MARKS=1 _CLAP_COMPLETE_INDEX=$((CURRENT - 1)) COMMAND -- "${words[@]}" 2>/dev/null)}")
+    answers=("${(@f)$(COMPLETE=zsh _CLAP_COMPLETE_INDEX=$((CURRENT - 1)) COMMAND -- "${words[@]}" 2>/dev/null)}")
     if [[ ${answers[1]} == / ]]; then compset -P 1 '*/'; fi
     finished=(${${(M)answers:#.*}#.})
     unfinished=(${${(M)answers:#+*}#+})
@@ -69,9 +69,6 @@ _raftctl_complete() {
 }
 compdef _raftctl_complete raftctl
 "#;
-
-/// Variable that the script for zsh sets. The script of an earlier version does not, and gets answers without marks.
-const ZSH_MARKS: &str = "_RAFTCTL_MARKS";
 
 impl Dialect {
     fn engine(self) -> &'static dyn EnvCompleter {
@@ -144,23 +141,22 @@ impl EnvCompleter for Dialect {
             }
             Dialect::Bash | Dialect::Elvish | Dialect::PowerShell => {}
         }
-        if matches!(self, Dialect::Zsh) && std::env::var_os(ZSH_MARKS).is_some() {
+        if matches!(self, Dialect::Zsh) {
             return write_for_zsh(complete_words(command, words, directory)?, expansion, out);
         }
         let separator = std::env::var("_CLAP_IFS").unwrap_or_else(|_| "\n".to_owned());
         let mut before = "";
         for (value, help) in plain(complete_words(command, words, directory)?) {
             let word = match self {
-                // The script of an earlier version inserts the answer without quotes, so it gets only plain words.
-                Dialect::Bash if !typed::is_plain(&value) => continue,
-                Dialect::Bash | Dialect::Elvish => value,
+                Dialect::Elvish => value,
                 // Fish compares the values with the word before its expansion.
                 Dialect::Fish => {
                     let as_typed = expansion.as_ref().and_then(|expansion| expansion.contract(&value));
                     with_help(as_typed.unwrap_or(value), '\t', &help)
                 }
                 Dialect::PowerShell => with_help(typed::for_powershell(&value), '\t', &help),
-                Dialect::Zsh => for_zsh(&value, &help),
+                // Their own scripts were answered above. Another script might not quote a key.
+                Dialect::Bash | Dialect::Zsh => break,
             };
             write!(out, "{before}{word}")?;
             before = &separator;

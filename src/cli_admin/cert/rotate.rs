@@ -122,7 +122,10 @@ fn finish(context: &Context, directory: Option<&Path>, yes: bool) -> Result<Outc
         remote::block_on_read("the request for the clients", clients::warn_of_lockouts(context))?;
     confirm(context, yes, &question)?;
     let external = ExternalAuthority::load(directory)?;
-    let rotated = remote::block_on_request(rotation::FINISH, rotation::finish(&CommandAccess(context), external))?;
+    let rotated = remote::block_on_request(
+        rotation::FINISH,
+        rotation::finish(&CommandAccess(context), external, async { Ok(()) }),
+    )?;
     Ok(Outcome { rotated: Rotated { locked_out: Some(locked_out), ..rotated }, warnings })
 }
 

@@ -473,7 +473,15 @@ mod tests {
         let config = Config::of((2..=4).map(member).collect(), vec![NodeId(3)]);
         let view = View { config, at: LogId::ZERO, log_time_ms: 0 };
         let mut wanted = spec::read(&Source::Size { cluster: "c".to_owned(), nodes: 3 }, None, &[]).unwrap();
-        let context = Context::new(GlobalArguments::default(), Environment::default());
+        static COMMANDS: std::sync::LazyLock<clap::Command> = std::sync::LazyLock::new(|| {
+            use clap::{Command, Subcommand as _};
+            let token = crate::token::Command::augment_subcommands(Command::new("token"));
+            let member = crate::member::Command::augment_subcommands(Command::new("member"));
+            Command::new("raftctl")
+                .subcommands([token, member].map(|one| one.add(raftctl_cli_shared::base::facts::asks_cluster())))
+        });
+        let lines = raftctl_cli_shared::terminal::lines::Lines::new(|| &COMMANDS, Default::default);
+        let context = Context::advising(GlobalArguments::default(), Environment::default(), lines);
         let left = command_lines(&context, member_commands(&view, &wanted));
         assert!(left[0].starts_with("raftctl token create --name n1 "), "{left:?}");
         assert_eq!(left[1..], ["raftctl member promote n3", "raftctl member remove n4"]);

@@ -36,7 +36,7 @@ pub(super) fn logs(context: &Context, node: Option<&OsString>) -> Result<(Source
     log.part("log", 0, 1).map_err(|error| remote::failure("reading the log", &error))?;
     let mut answering = Vec::new();
     for other in others {
-        let probe = FilePart::new("log".to_owned(), 0, 1);
+        let probe = FilePart { name: "log".to_owned(), offset: 0, length: 1 };
         match log.with_client(async |client| client.file_part(other.id, probe, PROBE_TIMEOUT).await) {
             Ok(_) => answering.push(log.of(other.id).source(&other.name)),
             // The leader has every committed entry.

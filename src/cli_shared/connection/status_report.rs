@@ -77,16 +77,6 @@ pub fn wait_for(
     timeout: Duration,
     done: impl Fn(&ClusterView) -> bool,
 ) -> Result<ClusterView, Failure> {
-    wait_for_report(context, cluster, timeout, |report| done(report))
-}
-
-/// `wait_for` for conditions on the whole report.
-pub fn wait_for_report(
-    context: &Context,
-    cluster: &LocalCluster,
-    timeout: Duration,
-    done: impl Fn(&ClusterView) -> bool,
-) -> Result<ClusterView, Failure> {
     let deadline = Instant::now() + timeout;
     // The first contact is repeated until the user's time limit, which may be much longer than this wait.
     let limit = context.global.timeout.map(|limit| limit.min(timeout));
@@ -98,7 +88,7 @@ pub fn wait_for_report(
 pub fn replacement_warning(context: &Context, cluster: &LocalCluster) -> Option<Finding> {
     const COMPARISON_TIMEOUT: Duration = Duration::from_secs(5);
     // A start does not depend on an answer, and `status` reports the same later.
-    let report = wait_for_report(context, cluster, COMPARISON_TIMEOUT, |report| !is_comparing_archives(report)).ok()?;
+    let report = wait_for(context, cluster, COMPARISON_TIMEOUT, |report| !is_comparing_archives(report)).ok()?;
     Some(Finding::warning("status", raftctl_admin::status::replacement_warning(&report)?))
 }
 

@@ -94,7 +94,7 @@ pub fn run_with(context: &Context, options: &NodeOptions) -> Result<Exit, NodeEr
     {
         context.printer.warning(format_args!("cannot delete the keys of this removed node: {error}"));
     }
-    match raftctl_node::run_with_etcd(options, raftctl_etcd::serve)? {
+    match raftctl_node::run(options, raftctl_etcd::serve, None)? {
         Finished::Stopped => Ok(Exit::Done),
         Finished::Interrupted => Ok(Exit::Interrupted),
         Finished::Removed => {

@@ -121,10 +121,6 @@ impl Printer {
         self.format == OutputFormat::Table
     }
 
-    pub fn is_quiet(&self) -> bool {
-        self.quiet
-    }
-
     /// Whether the user asked for details.
     pub fn is_verbose(&self) -> bool {
         self.verbose

@@ -116,7 +116,7 @@ fn doubt(name: &str, report: Option<&WitnessFacts>) -> Option<String> {
         None => format!("{name} could not be asked"),
         Some(witness) if witness.problem.is_some() => format!("{name} cannot use the witness"),
         Some(witness) if !witness.is_usable() => format!("the witness has not answered {name} yet"),
-        Some(witness) if !witness.checks_on_request() => format!("{name} is an older version, and checks only hourly"),
+        Some(witness) if !witness.checks_on_request() => format!("{name} has not checked the witness"),
         Some(_) => return None,
     })
 }

@@ -163,7 +163,7 @@ impl Driver {
             let is_lasting = match check {
                 Check::Sites(readiness) => !readiness.demands.is_empty(),
                 Check::Store { .. } => true,
-                Check::BackupSurvives | Check::BackupFile { .. } | Check::Replacement(_) => false,
+                Check::BackupSurvives | Check::BackupFile { .. } | Check::Replacement { .. } => false,
             };
             if !(is_lasting && self.passed.contains(check)) {
                 backend.check(check, round).map_err(hindered)?;
@@ -189,7 +189,7 @@ impl Driver {
                 continue;
             }
             // The store may have changed while the user was thinking.
-            let mut decisions = round.plan.checks.iter().filter(|check| matches!(check, Check::Replacement(_)));
+            let mut decisions = round.plan.checks.iter().filter(|check| matches!(check, Check::Replacement { .. }));
             if !asked.is_empty() {
                 decisions.try_for_each(|check| backend.check(check, &round)).map_err(hindered)?;
             }

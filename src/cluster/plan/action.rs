@@ -215,19 +215,12 @@ pub enum Check {
     Store { routes: Vec<Route>, continues: bool, members: Vec<Route> },
     /// `replacing::decide` allows the new cluster. The loop makes this check again after a question, and the backend
     /// does before it creates the cluster.
-    Replacement(ReplacementCheck),
+    /// `ended` is the cluster whose nodes the plan stops for good, or deletes.
+    Replacement { ended: Option<ClusterId> },
     /// The backup is not among the files that are deleted.
     BackupSurvives,
     /// A backup can be written. `is_repeated`: an interrupted run may have left one, which stays.
     BackupFile { is_repeated: bool },
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ReplacementCheck {
-    /// The cluster whose nodes the plan stops for good, or deletes.
-    pub ended: Option<ClusterId>,
-    /// Whether the new nodes run a binary that knows no successors.
-    pub has_old_binary: bool,
 }
 
 impl Start {

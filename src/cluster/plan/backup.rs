@@ -23,7 +23,7 @@ pub(super) fn for_file(mut plan: Plan, description: &Description, hosts: &Observ
     let new_nodes = || plan.actions.iter().filter_map(Action::new_node);
 
     // The decision reads the store, and the check of the store explains better why it cannot be used.
-    let place = plan.checks.iter().take_while(|check| !matches!(check, Check::Replacement(_))).count();
+    let place = plan.checks.iter().take_while(|check| !matches!(check, Check::Replacement { .. })).count();
     if hosts.policy().shares_machine {
         let continues = !has_created(&plan.actions);
         if is_edited || !continues {

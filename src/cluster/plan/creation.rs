@@ -7,9 +7,7 @@
 use raftctl_kv::codec::settings::Settings;
 use raftctl_raft::{ClusterId, Config, ENTRY_VERSION_NEWEST, Member, NodeId};
 
-use super::action::{
-    Action, Change, Check, Condition, NewNode, Origin, ReplacementCheck, SiteAction, Start, WorkstationAction,
-};
+use super::action::{Action, Change, Check, Condition, NewNode, Origin, SiteAction, Start, WorkstationAction};
 use super::finding::{Question, Refusal, Warning};
 use super::observed::{Leader, Observed};
 use super::readiness::{self, PlannedNode, Readiness};
@@ -59,10 +57,7 @@ pub(super) fn plan(goal: &FileGoal, spec: &Spec, hosts: &Observed, done: &[Actio
         cofounders: routes(others),
     };
     plan.unknowns.extend(old_nodes::warn_if_unvisited(hosts));
-    plan.checks.push(Check::Replacement(ReplacementCheck {
-        ended: hosts.replaced_id().filter(|_| is_fresh),
-        has_old_binary: !shares_machine && new.release.predates_successors(),
-    }));
+    plan.checks.push(Check::Replacement { ended: hosts.replaced_id().filter(|_| is_fresh) });
     let replacement = Replacement {
         old_id: hosts.replaced_id(),
         remains: is_fresh.then_some(&hosts.remains),
@@ -201,6 +196,7 @@ pub(super) fn create(
     mut settings: FlatSettings,
     done: &[Action],
 ) -> Result<(), Refusal> {
+    releases::require_compatible(first.release.former.iter().chain([&first.release.binary]))?;
     let (node, record) = imagined(&hosts.cluster, &first);
     let member =
         Member { id: node.id, name: node.name.clone(), address: node.address.clone(), storage: Default::default() };

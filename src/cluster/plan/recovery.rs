@@ -6,7 +6,7 @@
 use raftctl_raft::quorum::majority;
 use raftctl_raft::{ClusterId, NodeId};
 
-use super::action::{Action, Check, NewNode, Origin, ReplacementCheck, SiteAction};
+use super::action::{Action, Check, NewNode, Origin, SiteAction};
 use super::comparison::with_program_directories;
 use super::finding::{MissingWrites, Question, Refusal, Warning};
 use super::observed::Observed;
@@ -142,8 +142,7 @@ fn recover(
         Some(record) if record.files.serial > 0 => record.release.clone(),
         _ => releases::for_new_node(&mut plan, hosts, site, done)?,
     };
-    let has_old_binary = release.predates_successors();
-    plan.checks.push(Check::Replacement(ReplacementCheck { ended: Some(source.cluster_id), has_old_binary }));
+    plan.checks.push(Check::Replacement { ended: Some(source.cluster_id) });
 
     let mut stopped = hosts.clone();
     let is_stopped_first = |other: &Site| other.is_running() || other.route == site.route && other.has_process();

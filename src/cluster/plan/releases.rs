@@ -272,7 +272,7 @@ fn refuse_offer(binary: Binary, in_force: u16) -> Option<Refusal> {
     }
 }
 
-fn require_compatible<'a>(binaries: impl IntoIterator<Item = &'a Binary>) -> Result<(), Refusal> {
+pub(super) fn require_compatible<'a>(binaries: impl IntoIterator<Item = &'a Binary>) -> Result<(), Refusal> {
     let old = binaries.into_iter().find(|binary| !is_compatible(&binary.version));
     old.map_or(Ok(()), |binary| Err(Refusal::Incompatible(binary.version.clone())))
 }
@@ -410,5 +410,15 @@ mod tests {
         // A binary that is not staged yet has no version.
         let asks = ["0.9.3", "0.10.0-rc.1", "0.10.0", "0.11.0", ""].map(|next| downgrade(&of("0.10.0"), &of(next)));
         assert_eq!(asks.map(|question| question.is_some()), [true, true, false, false, false]);
+    }
+
+    #[test]
+    fn a_release_before_the_previous_one_is_refused() {
+        let of = |version: &str| Binary { version: version.to_owned(), ..Binary::default() };
+        let refused = refuse_offer(of("0.5.0"), 0);
+        assert!(matches!(&refused, Some(Refusal::Incompatible(version)) if version == "0.5.0"), "{refused:?}");
+        assert!(require_compatible(&[of("0.7.0"), of("0.5.9")]).is_err());
+        // A binary that is not staged yet has no version.
+        assert!(require_compatible(&["0.6.0", "0.10.0", ""].map(of)).is_ok());
     }
 }

@@ -36,11 +36,11 @@ pub struct Log {
     pub voter_sets: Vec<Vec<(NodeId, String)>>,
     /// The name and the address of each member in that configuration.
     pub members: Vec<(String, String)>,
-    /// The witnesses that its node may use; none if the agent is too old to tell.
-    pub witnesses: Option<Vec<NamedWitness>>,
-    /// The addresses at which its node knows the continuous backup; none if the agent is too old to tell. While the
-    /// backup moves, the node has seen its archive only in the last one.
-    pub stores: Option<Vec<String>>,
+    /// The witnesses that its node may use.
+    pub witnesses: Vec<NamedWitness>,
+    /// The addresses at which its node knows the continuous backup. While the backup moves, the node has seen
+    /// its archive only in the last one.
+    pub stores: Vec<String>,
     pub can_vote: bool,
     pub is_running: bool,
     /// Whether its node was stopped for good, by a removal or by a recovery.
@@ -126,8 +126,8 @@ impl Log {
             time: None,
             voter_sets: Vec::new(),
             members: Vec::new(),
-            witnesses: Some(Vec::new()),
-            stores: Some(Vec::new()),
+            witnesses: Vec::new(),
+            stores: Vec::new(),
             can_vote: true,
             is_running: false,
             is_retired: false,

@@ -39,11 +39,11 @@ pub(super) fn witnesses(
     backup: Option<&BackupFacts>,
     files: &AppliedFiles,
 ) -> Vec<NamedWitness> {
-    let log = remains.logs_of(id).filter(|log| log.witnesses.is_some()).max_by_key(|log| log.last());
+    let log = remains.logs_of(id).max_by_key(|log| log.last());
     let is_newest =
         |backup: &&BackupFacts| backup.cluster_id == id && log.is_none_or(|log| log.last() < backup.outline.last());
     let of_backup = backup.filter(is_newest).and_then(|backup| backup.witness.clone());
-    let of_log = log.and_then(|log| log.witnesses.clone());
+    let of_log = log.map(|log| log.witnesses.clone());
     let of_files = || files.witnesses().map(|address| NamedWitness::at(id, address, WitnessId::NONE)).collect();
     let mut found: Vec<NamedWitness> = Vec::new();
     for witness in of_backup.into_iter().chain(of_log.unwrap_or_else(of_files)) {
@@ -362,14 +362,15 @@ mod tests {
         let named = |address| NamedWitness::at(CLUSTER, address, WitnessId::NONE);
         let files = AppliedFiles { witness: Some("/of-files".to_owned()), ..AppliedFiles::default() };
         let backup = BackupFacts { witness: Some(named("/of-backup")), ..backup(5) };
-        let addresses = |last: u64, in_log: Option<Vec<NamedWitness>>| {
+        let addresses = |last: u64, in_log: Vec<NamedWitness>| {
             let logs = vec![Log { witnesses: in_log, ..log(1, outline(&[(last, 1)])) }];
             let found = witnesses(CLUSTER, &Remains { logs, ..Remains::NONE }, Some(&backup), &files);
             found.into_iter().map(|witness| witness.address).collect::<Vec<_>>()
         };
-        assert_eq!(addresses(6, Some(vec![named("/of-log")])), ["/of-log"]);
-        assert_eq!(addresses(4, Some(vec![named("/of-log")])), ["/of-backup", "/of-log"]);
-        assert_eq!(addresses(6, None), ["/of-backup", "/of-files"]);
-        assert!(addresses(6, Some(Vec::new())).is_empty());
+        assert_eq!(addresses(6, vec![named("/of-log")]), ["/of-log"]);
+        assert_eq!(addresses(4, vec![named("/of-log")]), ["/of-backup", "/of-log"]);
+        let without_log = witnesses(CLUSTER, &Remains::NONE, Some(&backup), &files);
+        assert_eq!(without_log, [named("/of-backup"), named("/of-files")]);
+        assert!(addresses(6, Vec::new()).is_empty());
     }
 }

@@ -22,8 +22,7 @@ pub enum Volume {
     /// A cluster that works, or that is being created. `source` is the id of the cluster whose data it began with.
     Working {
         source: Option<String>,
-        /// The ids of the clusters that it has marks for. Pods of 0.4.0 send none.
-        #[serde(default)]
+        /// The ids of the clusters that it has marks for.
         replaced: Vec<String>,
     },
     Survivor(Survivor),
@@ -43,9 +42,7 @@ pub struct Survivor {
     pub is_damaged: bool,
     /// Without the key, the new cluster would lock out the clients.
     pub has_ca_key: bool,
-    /// Pods of 0.4.0 send none.
-    #[serde(default)]
-    pub outline: Option<Outline>,
+    pub outline: Outline,
 }
 
 /// The name of a pod, and its volume; none if the pod does not answer.
@@ -86,12 +83,6 @@ impl PeerLog {
     }
 }
 
-impl Survivor {
-    fn known_outline(&self) -> Outline {
-        self.outline.clone().unwrap_or_else(|| Outline::ending_at(self.last))
-    }
-}
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NoPlan {
     ClusterWorks,
@@ -115,7 +106,7 @@ impl Plan {
         let ranked = |(pod, log): &(&String, &Survivor)| PeerLog {
             pod: pod.to_string(),
             node: NodeId(log.node),
-            outline: log.known_outline(),
+            outline: log.outline.clone(),
             is_damaged: log.is_damaged,
         };
         let mut peers: Vec<PeerLog> = survivors.iter().map(ranked).collect();
@@ -133,7 +124,7 @@ impl Plan {
             return Err(NoPlan::MajoritySurvives);
         }
         let has_silent_pods = pods.iter().any(|(_, volume)| volume.is_none());
-        let forked = survivors.iter().filter(|(_, log)| log.known_outline().is_forked_from(&best.known_outline()));
+        let forked = survivors.iter().filter(|(_, log)| log.outline.is_forked_from(&best.outline));
         let forked = forked.map(|(pod, _)| pod.to_string()).collect();
         Ok(Plan { pod: pod.clone(), survivor: best.clone(), has_silent_pods, peers, forked })
     }
@@ -184,7 +175,7 @@ mod tests {
             can_vote,
             is_damaged: false,
             has_ca_key: true,
-            outline: None,
+            outline: Outline::ending_at(last),
         }
     }
 
@@ -193,7 +184,7 @@ mod tests {
         let mut outline = Outline::default();
         terms.iter().zip(1..).for_each(|(term, index)| outline.push(LogId::new(index, *term)));
         outline.commit = commit;
-        Survivor { outline: Some(outline.clone()), ..survivor(node, outline.last(), false) }
+        Survivor { outline: outline.clone(), ..survivor(node, outline.last(), false) }
     }
 
     fn plan_of(logs: &[Survivor]) -> Plan {
@@ -201,28 +192,26 @@ mod tests {
     }
 
     #[test]
-    fn within_one_history_old_and_new_pods_choose_the_same_survivor() {
+    fn within_one_history_the_longest_log_survives() {
         let histories: [(&[u64], u64); 4] = [(&[1, 1, 1, 1], 1), (&[1, 2], 1), (&[1, 1, 3], 1), (&[1, 1, 3], 3)];
-        for number in 0..16_usize.pow(3) {
+        for number in 0..8_usize.pow(3) {
             let logs = [0, 1, 2].map(|node| {
-                let digit = (number >> (4 * node)) % 16;
-                let (terms, commit) = histories[digit / 4];
+                let digit = (number >> (3 * node)) % 8;
+                let (terms, commit) = histories[digit / 2];
                 let log = with_terms(node, terms, commit);
-                Survivor { has_ca_key: digit & 1 == 0, outline: log.outline.filter(|_| digit & 2 == 0), ..log }
+                Survivor { has_ca_key: digit & 1 == 0, ..log }
             });
-            let of_old_pod = logs.iter().max_by_key(|log| (log.last, log.has_ca_key, Reverse(log.node)));
+            let newest = logs.iter().max_by_key(|log| (log.last, log.has_ca_key, Reverse(log.node)));
             let plan = plan_of(&logs);
-            assert_eq!((Some(&plan.survivor), plan.forked.len()), (of_old_pod, 0), "{logs:?}");
+            assert_eq!((Some(&plan.survivor), plan.forked.len()), (newest, 0), "{logs:?}");
         }
     }
 
     #[test]
     fn a_fork_is_named_and_an_entry_that_cannot_be_committed_does_not_count() {
         assert_eq!(plan_of(&[with_terms(0, &[1, 2, 2], 3), with_terms(1, &[1, 3], 2)]).forked, ["db-0"]);
-        let mut logs = vec![with_terms(0, &[1, 2, 2], 3), with_terms(1, &[1, 3], 1)];
+        let logs = [with_terms(0, &[1, 2, 2], 3), with_terms(1, &[1, 3], 1)];
         assert_eq!(plan_of(&logs).pod, "db-0");
-        logs.push(survivor(2, LogId::new(1, 1), false));
-        assert_eq!(plan_of(&logs).pod, "db-1", "a pod of 0.4.0 chooses that one");
     }
 
     fn pods(volumes: impl IntoIterator<Item = Option<Volume>>) -> Vec<PodVolume> {

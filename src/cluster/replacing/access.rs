@@ -117,9 +117,7 @@ impl Situation<'_> {
             (intent.has_external_ca, CopyReason::ExternalCa),
             (handover.is_none_or(|handover| handover.spare.is_none()), CopyReason::NoSpareCa),
         ];
-        // An old binary changes what the operator can do next, so it is named in any case.
-        let old_binary = (self.evidence.nodes.has_old_binary, CopyReason::OldBinary);
-        [old_binary].into_iter().chain(reasons).find(|(applies, _)| *applies).map(|(_, reason)| reason)
+        reasons.into_iter().find(|(applies, _)| *applies).map(|(_, reason)| reason)
     }
 }
 

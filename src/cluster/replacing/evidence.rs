@@ -8,7 +8,6 @@ use raftctl_diagnostic::Failure;
 use raftctl_raft::ClusterId;
 use raftctl_transport::identity::{Handover, Position};
 
-use crate::plan::action::ReplacementCheck;
 use crate::plan::remains::Remains;
 use crate::plan::site::Route;
 
@@ -137,8 +136,6 @@ pub struct OldNodes {
     pub may_be_copies: bool,
     /// Whether each machine of that cluster has answered.
     pub are_all_seen: bool,
-    /// Whether the new nodes inherit a binary that knows no successors.
-    pub has_old_binary: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -167,28 +164,13 @@ impl<T> From<Result<Option<T>, Failure>> for Found<T> {
 
 impl OldNodes {
     /// For a plan of the loop. Its cluster may have members that no file lists.
-    pub fn of_plan(check: ReplacementCheck, remains: &Remains, handovers: Vec<Found<Handover>>) -> OldNodes {
-        let ReplacementCheck { ended, has_old_binary } = check;
-        OldNodes {
-            remains: remains.clone(),
-            handovers,
-            ended,
-            may_be_copies: false,
-            are_all_seen: false,
-            has_old_binary,
-        }
+    pub fn of_plan(ended: Option<ClusterId>, remains: &Remains, handovers: Vec<Found<Handover>>) -> OldNodes {
+        OldNodes { remains: remains.clone(), handovers, ended, may_be_copies: false, are_all_seen: false }
     }
 
     /// For a command that changes no old node. It may have read the identities of some.
     pub fn untouched(handovers: Vec<Found<Handover>>) -> OldNodes {
-        OldNodes {
-            remains: Remains::NONE,
-            handovers,
-            ended: None,
-            may_be_copies: false,
-            are_all_seen: false,
-            has_old_binary: false,
-        }
+        OldNodes { remains: Remains::NONE, handovers, ended: None, may_be_copies: false, are_all_seen: false }
     }
 }
 

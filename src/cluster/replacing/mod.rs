@@ -248,7 +248,7 @@ impl<'a> Situation<'a> {
             |voters: &Vec<(NodeId, String)>| voters.iter().filter(is_left).count() < majority(voters.len());
         // An outdated log may not know the present voters, and a witness lets one of two go on.
         let config_index = self.folder(id).and_then(|folder| folder.access.as_ref()).map_or(0, |one| one.config_index);
-        let may_continue_alone = newest.witnesses.iter().flatten().any(|witness| witness.is_in_use)
+        let may_continue_alone = newest.witnesses.iter().any(|witness| witness.is_in_use)
             && newest.voter_sets.iter().flatten().any(|voter| is_left(&voter));
         newest.last().index.0 >= config_index && !may_continue_alone && newest.voter_sets.iter().any(lacks_majority)
     }
@@ -259,7 +259,7 @@ impl<'a> Situation<'a> {
         let mut dangers: Vec<Danger> = self.store_to_read(originals).into_iter().chain(unread).collect();
         if source != Source::Empty {
             dangers.extend(nodes.handovers.iter().filter_map(Found::failure).cloned().map(Danger::IdentityUnreadable));
-            dangers.extend(self.unchecked_stores(originals).into_iter().map(Danger::StoreNotChecked));
+            dangers.extend(self.unchecked_store(originals).into_iter().map(Danger::StoreNotChecked));
             // The names of its objects show that a cluster began empty. With another name, it has replaced none of these.
             let began_empty = |folder: &FolderFacts| (1..RESTORED_INDEX_MIN).contains(&folder.last);
             let unreadable = self.folders.iter().filter(|folder| folder.problem.is_some() && !began_empty(folder));

@@ -73,7 +73,7 @@ impl<'a> Situation<'a> {
             return Vec::new();
         }
         let of_nodes = self.ended_logs().flat_map(|log| {
-            log.stores.iter().flatten().map(|address| Record {
+            log.stores.iter().map(|address| Record {
                 address,
                 cluster_id: log.cluster_id,
                 index: log.outline.commit,
@@ -172,21 +172,16 @@ impl<'a> Situation<'a> {
 
     /// Whether an old node has backed up to this store, which shows no related folder.
     fn lacks_archive_of_nodes(&self, store: &Store, family: &Family<'a>) -> bool {
-        let mut used = self.ended_logs().filter_map(|log| log.stores.as_ref()?.last());
+        let mut used = self.ended_logs().filter_map(|log| log.stores.last());
         let is_related = |id| self.evidence.nodes.ended == Some(id) || family.folders().any(|folder| folder.id == id);
         used.any(|address| is_same_store(address, &store.address))
             && store.failure.is_none()
             && !store.folders.iter().any(|folder| is_related(folder.id))
     }
 
-    /// These doubts only warn, because the old cluster may never have had an archive.
-    pub(super) fn unchecked_stores(&self, family: &Family<'a>) -> Vec<Failure> {
-        let unknown = self.ended_logs().filter(|log| log.stores.is_none()).map(|log| {
-            Failure::new(Code::ArchiveUnreachable, format!("{} may have used another store", log.route))
-                .cause("the raftctl on its host is too old to tell")
-        });
-        let own = self.own_store().filter(|store| self.lacks_archive_of_nodes(store, family));
-        unknown.chain(own.map(no_archive)).collect()
+    /// This doubt only warns, because the old cluster may never have had an archive.
+    pub(super) fn unchecked_store(&self, family: &Family<'a>) -> Option<Failure> {
+        self.own_store().filter(|store| self.lacks_archive_of_nodes(store, family)).map(no_archive)
     }
 
     fn own_store(&self) -> Option<&'a Store> {

@@ -60,7 +60,7 @@ pub async fn lock_out(
     session.close().await;
     if is_rotating {
         on_event(TheftEvent::FinishingOpenRotation);
-        rotation::finish(access, ExternalAuthority::load(external)?).await?;
+        rotation::finish(access, ExternalAuthority::load(external)?, async { Ok(()) }).await?;
     }
     let renewed = rotation::begin(access, ExternalAuthority::load(external)?).await?.renewed;
     // An admin of the old CA can create tokens until the leader refuses it. A stalled member must not keep them valid.
@@ -70,7 +70,7 @@ pub async fn lock_out(
         session.close().await;
         revoked
     });
-    let finished = rotation::finish_with(access, ExternalAuthority::load(external)?, revocation).await?;
+    let finished = rotation::finish(access, ExternalAuthority::load(external)?, revocation).await?;
     // A member that still trusted the old CA may have become the leader in the meantime.
     let mut session = Session::open(access).await?;
     revoke_grants(&mut session, confirmed).await?;

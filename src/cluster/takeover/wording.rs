@@ -155,7 +155,7 @@ impl CopyReason {
                 "its source has no spare CA; only voters with the CA key and encrypted archives of 0.4.0 have one"
             }
             CopyReason::ExternalCa => "its nodes get no CA key",
-            CopyReason::OldBinary => "a successor needs 0.4.0 or later, and no open upgrade from an earlier version",
+            CopyReason::OldBinary => "a successor needs log entry version 15 or later",
         }
     }
 }

@@ -11,7 +11,6 @@ use raftctl_cluster::joined::paths_in;
 use raftctl_cluster::place;
 use raftctl_cluster::spec::NodeConfig;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_raft::ENTRY_VERSION_OF_SUCCESSION;
 use raftctl_storage::layout;
 
 use super::owner::{Job, User};
@@ -36,11 +35,6 @@ pub(super) fn prepare(store: &mut Store, wire: &Wire, users: &mut Users, new: Ne
     records::write(&record)?;
     set_aside::make_room(&directory)?;
     create_for(&user, &directory)?;
-    // Version 0.2 creates a node only in an empty directory.
-    let staging = set_aside::within(&directory).next().map(|_| directory.join(place::STAGING_DIRECTORY));
-    if staging.is_some() {
-        user.work(store.agent(), &Job::Stage { data_dir: directory.clone() })?;
-    }
     user.work(store.agent(), &Job::Forget { cluster: record.cluster.clone(), id: None })?;
     // During an upgrade, both binaries must be able to open it.
     let mut command =
@@ -49,8 +43,7 @@ pub(super) fn prepare(store: &mut Store, wire: &Wire, users: &mut Users, new: Ne
     let described = serde_json::to_string(&takeover).map_err(failed("cannot describe the new cluster"))?;
     match origin {
         Origin::Bootstrap => {
-            let binary = record.release.former.as_ref().unwrap_or(&record.release.binary);
-            let has_marks = takeover.succession().is_some() && binary.understands() >= ENTRY_VERSION_OF_SUCCESSION;
+            let has_marks = takeover.succession().is_some();
             if has_marks {
                 input = described;
             }
@@ -60,23 +53,20 @@ pub(super) fn prepare(store: &mut Store, wire: &Wire, users: &mut Users, new: Ne
         Origin::Backup => {
             input = described;
             command.args(["snapshot", "restore"]).arg(backup.path()).arg(format!("--new-cluster={}", record.cluster));
-            command.args(record.release.knows_successors().then_some("--takeover-on-stdin"))
+            command.arg("--takeover-on-stdin")
         }
         Origin::Join { token: secret, is_learner } => {
             input = secret;
             command.args(["join", "-", "--prepare"]).args(is_learner.then_some("--learner"))
         }
     };
-    command.arg(format!("--name={}", record.node)).arg("--data-dir").arg(staging.as_ref().unwrap_or(&directory));
+    command.arg(format!("--name={}", record.node)).arg("--data-dir").arg(&directory);
     command.args(config.listen.map(|address| format!("--listen={address}")));
     command.args(config.advertise.as_ref().map(|address| format!("--advertise={address}")));
     output_of(&mut command, input.as_bytes()).map_err(|mut failure| {
         failure.what = "cannot create its node".to_owned();
         failure
     })?;
-    if staging.is_some() {
-        user.work(store.agent(), &Job::Publish { data_dir: directory.clone() })?;
-    }
     // The first node comes with an admin identity, which nobody would renew or delete.
     user.work(store.agent(), &Job::Forget { cluster: record.cluster.clone(), id: None })?;
     user.work(store.agent(), &Job::Record { data_dir: directory.clone() })?;

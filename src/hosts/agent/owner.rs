@@ -18,7 +18,6 @@ use raftctl_cluster::former_member::give_up_keys;
 use raftctl_cluster::joined;
 use raftctl_cluster::local::LocalNode;
 use raftctl_cluster::node_log;
-use raftctl_cluster::place::{NODE_FILE, Place, publish_staged};
 use raftctl_cluster::plan::witness::{NamedWitness, WitnessContents};
 use raftctl_cluster::spec::NodeConfig;
 use raftctl_cluster::takeover::handover_in;
@@ -107,14 +106,6 @@ pub(super) enum Job {
     NoteSuccessor {
         data_dir: PathBuf,
         note: String,
-    },
-    /// Creates an empty staging directory for a new node.
-    Stage {
-        data_dir: PathBuf,
-    },
-    /// Moves the new node out of the staging directory.
-    Publish {
-        data_dir: PathBuf,
     },
     /// Keeps the node from ever starting again.
     Retire {
@@ -345,10 +336,6 @@ pub fn serve() -> Result<(), Failure> {
             let path = layout::superseded_file(&data_dir);
             write_public(&path, format!("{note}\n").as_bytes()).map_err(failed_at("write", &path))
         }
-        Job::Stage { data_dir } => {
-            Place::take(&data_dir, NODE_FILE).map(Place::keep).map_err(failed_at("use", &data_dir))
-        }
-        Job::Publish { data_dir } => publish_staged(&data_dir, NODE_FILE).map_err(failed_at("write", &data_dir)),
         Job::Retire { data_dir } => layout::note_removed(&data_dir).map_err(failed("cannot note the removal")),
         // A damaged node is set aside while it is still a member.
         Job::GiveUpKeys { data_dir } => {

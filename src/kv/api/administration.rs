@@ -59,12 +59,6 @@ pub struct SettingsChange {
     pub only_if: Option<LogId>,
 }
 
-impl SettingsChange {
-    pub fn new(settings: Settings, only_if: Option<LogId>) -> SettingsChange {
-        SettingsChange { settings, only_if }
-    }
-}
-
 /// The answers to `Administration`, in the same order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AdministrationAnswer {

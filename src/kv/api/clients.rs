@@ -122,12 +122,6 @@ pub struct QuotaUse {
     pub quota_bytes: u64,
 }
 
-impl QuotaUse {
-    pub fn new(name: String, stored_bytes: u64, quota_bytes: u64) -> QuotaUse {
-        QuotaUse { name, stored_bytes, quota_bytes }
-    }
-}
-
 /// A node's answer about its clients.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClientReport {

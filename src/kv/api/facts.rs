@@ -29,12 +29,6 @@ pub struct OldestState {
     pub wall_ms: u64,
 }
 
-impl OldestState {
-    pub fn new(index: Index, wall_ms: u64) -> OldestState {
-        OldestState { index, wall_ms }
-    }
-}
-
 /// The archive of the continuous backup. Only the leader knows its times, which are in milliseconds since 1970.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ArchiveFacts {

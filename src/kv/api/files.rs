@@ -12,9 +12,3 @@ pub struct FilePart {
     pub offset: u64,
     pub length: u32,
 }
-
-impl FilePart {
-    pub fn new(name: String, offset: u64, length: u32) -> FilePart {
-        FilePart { name, offset, length }
-    }
-}

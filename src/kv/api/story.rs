@@ -21,9 +21,3 @@ pub struct StoryRequest {
     pub detailed: bool,
     pub wait: Duration,
 }
-
-impl StoryRequest {
-    pub fn new(after: StoryPlace, detailed: bool, wait: Duration) -> StoryRequest {
-        StoryRequest { after, detailed, wait }
-    }
-}

@@ -21,7 +21,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use prost::Message as _;
 
 use messages::{RequestMessage, ResponseMessage};
-pub use query::{Question, decode_found, decode_page, decode_query, encode_found, encode_page, encode_query};
+pub use query::{Question, decode_page, decode_query, encode_page, encode_query};
 
 use super::EntryError;
 use super::convert::Convert;
@@ -429,15 +429,15 @@ mod tests {
         let settings = raftctl_raft::Settings::default();
         let later = [
             RequestBody::Query(Bytes::from_static(b"\x88\x01\x04")),
-            RequestBody::ChangeSettings(Box::new(SettingsChange::new(settings, Some(LogId::new(7, 2))))),
+            RequestBody::ChangeSettings(Box::new(SettingsChange { settings, only_if: Some(LogId::new(7, 2)) })),
             RequestBody::SetWitness("/mnt/share/raft".to_owned()),
             RequestBody::CheckWitness,
             RequestBody::ReadClientFaults,
             RequestBody::ProbeWitness { address: "/mnt/share/raft".to_owned(), marker: 7 },
-            RequestBody::Story(StoryRequest::new(after, true, Duration::from_millis(1_500))),
+            RequestBody::Story(StoryRequest { after, detailed: true, wait: Duration::from_millis(1_500) }),
             RequestBody::InjectFaults(Box::new(FaultRequest::new(faults(), Duration::from_millis(30_000)))),
             RequestBody::InjectFaults(Box::new(FaultRequest::campaign())),
-            RequestBody::ReadFile(FilePart::new("log".to_owned(), 7, 9)),
+            RequestBody::ReadFile(FilePart { name: "log".to_owned(), offset: 7, length: 9 }),
         ];
         let later = later.into_iter().map(|ask| Request { id: 99, ask });
         requests().into_iter().chain(later)

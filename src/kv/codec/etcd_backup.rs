@@ -107,7 +107,7 @@ mod tests {
     /// The image as a node reads it from its snapshot.
     fn stored(image: &Image) -> Image {
         let mut decoder = ImageDecoder::new(1 << 20, VALUE_BYTES_MAX);
-        encode_image(image, &mut |piece| decoder.feed(piece)).expect("an image reads back");
+        encode_image(None, image, &mut |piece| decoder.feed(piece)).expect("an image reads back");
         decoder.finish().expect("it is whole")
     }
 

@@ -141,15 +141,15 @@ impl RecordHeader {
         let Some(header) = bytes.first_chunk::<RECORD_HEADER_BYTES>() else {
             return Err(RecordError::Short { have: bytes.len(), need: RECORD_HEADER_BYTES });
         };
-        let index = nearest(near, read_u32(header, 12));
+        let index = nearest(near, u32_at(header, 12));
         Ok(RecordHeader {
-            check: read_u32(header, 0),
-            link: read_u32(header, 4),
-            length_bytes: read_u32(header, 8) & RECORD_PAYLOAD_BYTES_MAX,
+            check: u32_at(header, 0),
+            link: u32_at(header, 4),
+            length_bytes: u32_at(header, 8) & RECORD_PAYLOAD_BYTES_MAX,
             kind: Kind::from_byte(header[11] & KIND_MAX),
             version: header[11] >> VERSION_SHIFT,
-            id: LogId { index, term: Term(u64::from(read_u32(header, 16))) },
-            wall_ms: read_u64(header, 18) >> 16,
+            id: LogId { index, term: Term(u64::from(u32_at(header, 16))) },
+            wall_ms: u64_at(header, 18) >> 16,
         })
     }
 
@@ -162,7 +162,7 @@ impl RecordHeader {
     /// short.
     pub fn peek_chain(bytes: &[u8]) -> Option<(u32, u32)> {
         let header = bytes.first_chunk::<RECORD_HEADER_BYTES>()?;
-        Some((read_u32(header, 0), read_u32(header, 4)))
+        Some((u32_at(header, 0), u32_at(header, 4)))
     }
 }
 
@@ -213,11 +213,15 @@ fn check_of(bytes: &[u8]) -> u32 {
     hasher.finalize()
 }
 
-fn read_u32(bytes: &[u8], at: usize) -> u32 {
+/// The little-endian number at this offset. It panics if the bytes end before it.
+#[inline]
+pub fn u32_at(bytes: &[u8], at: usize) -> u32 {
     u32::from_le_bytes(bytes[at..at + 4].try_into().expect("four bytes are four bytes"))
 }
 
-fn read_u64(bytes: &[u8], at: usize) -> u64 {
+/// As `u32_at`.
+#[inline]
+pub fn u64_at(bytes: &[u8], at: usize) -> u64 {
     u64::from_le_bytes(bytes[at..at + 8].try_into().expect("eight bytes are eight bytes"))
 }
 

@@ -52,6 +52,7 @@ use super::program::{
     take_program_part,
 };
 use super::record::RECORD_PAYLOAD_BYTES_MAX;
+use super::record::{u32_at, u64_at};
 use super::sessions::{
     RestoringSessions, SESSION_BYTES_MAX, SESSION_LENGTH_BYTES, SESSIONS_HEAD_BYTES, SessionsError, put_session,
     put_sessions_head, sessions_bytes,
@@ -242,13 +243,8 @@ pub fn version_to_read(image: &Image, has_program: bool, entry_version: u16) -> 
     }
 }
 
-/// Passes the image to `emit` piece by piece, and stops at its first error.
-pub fn encode_image<E>(image: &Image, emit: &mut dyn FnMut(&[u8]) -> Result<(), E>) -> Result<(), E> {
-    encode_image_beside(None, image, emit)
-}
-
-/// `encode_image` without the sections in `details`.
-pub fn encode_image_beside<E>(
+/// Passes the image to `emit` piece by piece, without the sections in `details`. Stops at the first error of `emit`.
+pub fn encode_image<E>(
     details: Option<&Details>,
     image: &Image,
     emit: &mut dyn FnMut(&[u8]) -> Result<(), E>,
@@ -765,14 +761,6 @@ fn part_length(kind: u32, fixed: &[u8]) -> Result<usize, ImageError> {
     }
 }
 
-fn u32_at(bytes: &[u8], at: usize) -> u32 {
-    u32::from_le_bytes(bytes[at..at + 4].try_into().expect("four bytes are four bytes"))
-}
-
-fn u64_at(bytes: &[u8], at: usize) -> u64 {
-    u64::from_le_bytes(bytes[at..at + 8].try_into().expect("eight bytes are eight bytes"))
-}
-
 #[cfg(test)]
 mod tests {
     use core::convert::Infallible;
@@ -812,7 +800,7 @@ mod tests {
 
     pub(super) fn encoded(image: &Image) -> Vec<u8> {
         let mut bytes = Vec::new();
-        let outcome = encode_image::<Infallible>(image, &mut |piece| {
+        let outcome = encode_image::<Infallible>(None, image, &mut |piece| {
             bytes.extend_from_slice(piece);
             Ok(())
         });
@@ -878,7 +866,7 @@ mod tests {
         image.skip(1, 0);
         let encoded = |details: Option<&Details>, image: &Image| {
             let mut bytes = Vec::new();
-            let Ok(()) = encode_image_beside::<Infallible>(details, image, &mut |piece| {
+            let Ok(()) = encode_image::<Infallible>(details, image, &mut |piece| {
                 bytes.extend_from_slice(piece);
                 Ok(())
             });
@@ -949,7 +937,7 @@ mod tests {
             .collect();
         let image = image(&pairs);
         let mut lengths = Vec::new();
-        encode_image::<Infallible>(&image, &mut |piece| {
+        encode_image::<Infallible>(None, &image, &mut |piece| {
             lengths.push(piece.len());
             Ok(())
         })

@@ -573,18 +573,10 @@ impl RestoringHistory {
         self.changes.is_empty()
     }
 
-    /// Adds the next change, given by the entry before it: its two revisions and version, and its value.
+    /// Adds the next change, given by the entry before it: its two revisions and version, its value and its lease.
     ///
     /// # Errors
     /// The change is out of order.
-    pub fn push(&mut self, revision: u64, key: &[u8], previous: Option<([u64; 3], &[u8])>) -> Result<(), HistoryError> {
-        self.push_leased(revision, key, previous, LeaseId::NONE)
-    }
-
-    /// As `push`, with the lease that the key had before.
-    ///
-    /// # Errors
-    /// As `push`.
     pub fn push_leased(
         &mut self,
         revision: u64,

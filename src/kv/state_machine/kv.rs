@@ -423,18 +423,10 @@ impl Restoring {
     }
 
     /// Adds the next key in key order. `history` is the revision that created it, the one that last changed it, and its
-    /// version.
+    /// version. The caller restores the lease itself separately.
     ///
     /// # Errors
     /// Keys out of order, and histories that no log can give.
-    pub fn push(&mut self, history: [u64; 3], key: &[u8], value: &[u8]) -> Result<(), RestoreError> {
-        self.push_leased(history, key, value, LeaseId::NONE)
-    }
-
-    /// As `push`, for a key with a lease. The caller restores the lease itself separately.
-    ///
-    /// # Errors
-    /// As `push`.
     pub fn push_leased(
         &mut self,
         history: [u64; 3],

@@ -69,17 +69,10 @@ pub struct LeaseInfo {
 
 impl StateMachine {
     /// Answers a query. `now_ms` is the log time plus the time since the last time stamp, if this node knows it.
+    /// A list of leases has only those that an identity with these prefixes and this etcd user may see.
     ///
     /// # Errors
     /// The revision of the query is compacted, or does not exist yet.
-    pub fn find(&self, query: &StoreQuery, now_ms: Option<u64>) -> QueryResult {
-        self.find_within(None, None, query, now_ms)
-    }
-
-    /// As `find`. A list of leases has only those that an identity with these prefixes and this etcd user may see.
-    ///
-    /// # Errors
-    /// As `find`.
     pub fn find_within(
         &self,
         prefixes: Option<&Prefixes>,
@@ -184,7 +177,9 @@ mod tests {
     }
 
     fn part(machine: &StateMachine, query: &RangeQuery, skip: u64) -> (Vec<String>, bool, u64) {
-        let found = machine.find(&StoreQuery::Range { query: query.clone(), skip }, None).expect("it is there");
+        let found = machine
+            .find_within(None, None, &StoreQuery::Range { query: query.clone(), skip }, None)
+            .expect("it is there");
         let QueryResponse::Range(RangeResponse { entries, more, count }) = found else { panic!("{found:?}") };
         let key = |entry: &Entry| String::from_utf8_lossy(entry.key()).into_owned();
         (entries.iter().map(key).collect(), more, count)
@@ -215,7 +210,7 @@ mod tests {
         assert_eq!(part(&machine, &query, 3), (vec!["a".to_owned()], false, 4));
         assert_eq!(part(&machine, &query, 9), (Vec::new(), false, 4));
         query.revision = machine.applied() + 1;
-        let to_come = machine.find(&StoreQuery::Range { query, skip: 0 }, None);
+        let to_come = machine.find_within(None, None, &StoreQuery::Range { query, skip: 0 }, None);
         assert_eq!(to_come, Err(StoreError::FutureRevision { newest: 5 }));
     }
 
@@ -225,7 +220,7 @@ mod tests {
         let machine = machine(vec![grant(7, 500), grant(-3, 900), put("k", Vec::new(), LeaseId(7))]);
         let list = |from, limit, wants_keys| {
             let query = StoreQuery::Leases { from: LeaseId(from), limit, wants_keys };
-            match machine.find(&query, Some(110)) {
+            match machine.find_within(None, None, &query, Some(110)) {
                 Ok(QueryResponse::Leases { leases, more }) => (leases, more),
                 other => panic!("{other:?}"),
             }
@@ -248,7 +243,7 @@ mod tests {
         let machine = machine(writes);
         let list = |from| {
             let query = StoreQuery::Leases { from: LeaseId(from), limit: 9, wants_keys: true };
-            let found = machine.find(&query, None);
+            let found = machine.find_within(None, None, &query, None);
             let Ok(QueryResponse::Leases { leases, more }) = found else { panic!("{found:?}") };
             (leases.iter().map(|lease| (lease.id.0, lease.keys.len())).collect::<Vec<_>>(), more)
         };

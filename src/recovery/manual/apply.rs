@@ -170,7 +170,6 @@ impl<'a> Recovery<'a> {
             ended: Some(self.log.cluster_id),
             may_be_copies: true,
             are_all_seen: false,
-            has_old_binary: false,
         };
         let verdict = self.replacer.decide(self.frontend, nodes, None)?;
         let Request { cluster, home, new_data_dir, program, .. } = self.request;
@@ -355,7 +354,7 @@ mod tests {
         let nodes = stopped_cluster(home.path(), "demo");
         let frontend = TestFrontend::default();
         let scan = crate::manual::scan(&frontend, &Source::at(&nodes[0])).unwrap().scan;
-        let plan = Plan::make(vec![scan], &["n2".to_owned(), "n3".to_owned()]).unwrap();
+        let plan = Plan::make(vec![scan], &[], &["n2".to_owned(), "n3".to_owned()]).unwrap();
         assert_eq!(read_chosen(&frontend, &plan, &nodes[1]).unwrap_err().code, Code::OtherDirectory);
         let recovery = |cluster| {
             let request = Request {

@@ -71,7 +71,7 @@ pub(crate) fn complete_calls(
 
 pub(crate) fn read_witnesses(frontend: &dyn Frontend, log: &Log) -> Vec<ReadWitness> {
     let read = |named: &NamedWitness| ReadWitness { named: named.clone(), found: frontend.read_witness(named) };
-    log.witnesses.iter().flatten().map(read).collect()
+    log.witnesses.iter().map(read).collect()
 }
 
 /// Closes the witnesses that were read, and returns whether none is open now. `on_failure` gets a witness and a cause.

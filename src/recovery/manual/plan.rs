@@ -27,7 +27,7 @@ pub struct ScannedNode {
 pub fn make_plan(survivors: &[ScannedNode], lost: &[String], out: &Path) -> Result<Plan, Failure> {
     let scans = survivors.iter().map(|node| node.scan.clone()).collect();
     let ids: Vec<MemberIds> = survivors.iter().map(|node| node.member_ids.clone()).collect();
-    Plan::make_with_ids(scans, &ids, lost).map_err(|error| match error {
+    Plan::make(scans, &ids, lost).map_err(|error| match error {
         PlanError::Quorum { .. } => {
             refused_for_outdated(survivors, lost, out).unwrap_or_else(|| refused(&error, survivors))
         }
@@ -99,7 +99,7 @@ fn refused_for_outdated(survivors: &[ScannedNode], lost: &[String], out: &Path) 
     let failure = Failure::new(Code::NoRecoveryPlan, "cannot create a plan");
     let copies = format!("{} cannot start: an outdated copy (E0611) may have writes of its own", names.join(" "));
     let save = format!("save its state: {}", saves.join("; "));
-    Some(match Plan::make(others, &lost) {
+    Some(match Plan::make(others, &[], &lost) {
         Err(PlanError::Nobody) => failure.cause(copies).fix(save),
         Err(PlanError::Quorum { nodes }) => failure
             .cause(format!("{copies}; the others can still elect a leader"))

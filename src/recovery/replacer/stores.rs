@@ -163,7 +163,7 @@ impl Replacer {
             return Ok(Some(ArchiveOfNode { route, directory, address }));
         }
         let Err(failure) = self.open(id).and_then(|archive| archive.check_head()) else { return Ok(None) };
-        let knows_store = |log: &&Log| log.stores.iter().flatten().any(|own| is_same_store(own, &store.address));
+        let knows_store = |log: &&Log| log.stores.iter().any(|own| is_same_store(own, &store.address));
         let log = nodes.ended.and_then(|ended| nodes.remains.logs_of(ended).find(knows_store)).ok_or(failure)?;
         Ok(Some(ArchiveOfNode { route: log.route.clone(), directory: log.directory.clone(), address }))
     }

@@ -38,7 +38,8 @@ mod disk_use;
 pub mod explore;
 mod failover;
 mod faults;
-pub mod formation;
+#[cfg(test)]
+mod formation_tests;
 mod jobs;
 mod judge;
 mod laboratory;

@@ -195,7 +195,7 @@ fn compare(machine: &StateMachine, model: &StoreModel) -> Result<(), TestCaseErr
 
 fn encoded(machine: &StateMachine) -> Vec<u8> {
     let mut bytes = Vec::new();
-    let done = encode_image::<Infallible>(machine, &mut |piece| {
+    let done = encode_image::<Infallible>(None, machine, &mut |piece| {
         bytes.extend_from_slice(piece);
         Ok(())
     });

@@ -91,11 +91,6 @@ impl Authority {
         }
     }
 
-    /// The clusters that this one has replaced, and whose clients it still serves.
-    pub fn replaced(&self) -> &[Replaced] {
-        self.spare.as_ref().map_or(&[], SpareCa::replaced)
-    }
-
     /// As `succeed`. While the rotation is open, a successor can still serve the clients that know only `old`.
     ///
     /// # Errors

@@ -10,7 +10,9 @@ async fn a_port_in_use_is_named() {
     let taken = UdpSocket::bind(loopback(0)).expect("a loopback port is free");
     let address = taken.local_addr().expect("it has an address");
     let (events, _receiver) = mpsc::channel(8);
-    let error = Transport::start(setup(&authority, 2, address, Vec::new()), events).err().expect("the port is taken");
+    let error = Transport::start(setup(&authority, 2, address, Vec::new()), &TcpPort::Own, Default::default(), events)
+        .err()
+        .expect("the port is taken");
     assert!(matches!(error, BindError::InUse { address: named, .. } if named == address), "{error}");
     assert!(error.to_string().contains(&address.to_string()));
 }
@@ -322,7 +324,9 @@ async fn among_many_clients_only_those_without_open_requests_are_closed() {
 async fn requests_are_not_read_while_the_event_loop_is_behind() {
     let authority = authority();
     let (events, mut receiver) = mpsc::channel(1);
-    let transport = Transport::start(setup(&authority, 2, loopback(0), Vec::new()), events).expect("a port");
+    let transport =
+        Transport::start(setup(&authority, 2, loopback(0), Vec::new()), &TcpPort::Own, Default::default(), events)
+            .expect("a port");
     let address = transport.local_addr().to_string();
     let client = dialer(&authority).dial(&address, None, CLUSTER, TIMEOUT).await.expect("let in");
     // More bytes than all windows and buffers between client and node hold.

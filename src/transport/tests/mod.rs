@@ -63,7 +63,11 @@ struct Node {
 impl Node {
     fn start(setup: TransportSetup) -> Node {
         let (events, receiver) = mpsc::channel(1_024);
-        Node { transport: Transport::start(setup, events).expect("a loopback port is free"), events: receiver }
+        Node {
+            transport: Transport::start(setup, &TcpPort::Own, Default::default(), events)
+                .expect("a loopback port is free"),
+            events: receiver,
+        }
     }
 
     /// Starts at the address of a transport that this test has just closed: the port is free once its last task has
@@ -72,7 +76,7 @@ impl Node {
         let started = async {
             loop {
                 let (events, receiver) = mpsc::channel(1_024);
-                match Transport::start(setup(), events) {
+                match Transport::start(setup(), &TcpPort::Own, Default::default(), events) {
                     Ok(transport) => return Node { transport, events: receiver },
                     Err(BindError::InUse { .. }) => tokio::task::yield_now().await,
                     Err(error) => panic!("{error}"),
@@ -191,7 +195,7 @@ fn hello(node: u64, kind: ConnectionKind) -> Hello {
     Hello {
         version: PROTOCOL_VERSION,
         kind,
-        messages: 0,
+        messages: raftctl_kv::codec::frame::MESSAGES_VERSION,
         cluster: CLUSTER,
         node: NodeId(node),
         storage: if node == 0 { StorageId(0) } else { storage(node) },

@@ -125,6 +125,7 @@ async fn a_hello_with_a_wrong_field_is_refused() {
     for (what, hello) in [
         ("cluster", Hello { cluster: OTHER_CLUSTER, ..right.clone() }),
         ("protocol 2", Hello { version: 2, ..right.clone() }),
+        ("older than 0.6.0", Hello { messages: 1, ..right.clone() }),
         ("the hello of node 2", Hello { node: NodeId(2), ..right.clone() }),
         ("has data directory", Hello { storage: StorageId(1), ..right.clone() }),
         ("expects node 2 to have data directory", Hello { expected: StorageId(1), ..right }),
@@ -134,7 +135,7 @@ async fn a_hello_with_a_wrong_field_is_refused() {
         let (_, because) = node.wait_refused().await;
         assert!(because.contains(what), "{because}");
     }
-    assert_eq!(node.transport.refused_messages(), 5);
+    assert_eq!(node.transport.refused_messages(), 6);
 }
 
 /// Attack: a node speaks for another.
@@ -200,7 +201,10 @@ async fn a_transport_that_closes_delivers_what_is_queued_and_the_reason() {
     // Node 2 is slow: when the connection ends, it has not yet taken most of the messages.
     let (events, receiver) = mpsc::channel(1);
     let two = setup(&authority, 2, loopback(0), vec![peer(1, loopback(1))]);
-    let mut two = Node { transport: Transport::start(two, events).expect("a port"), events: receiver };
+    let mut two = Node {
+        transport: Transport::start(two, &TcpPort::Own, Default::default(), events).expect("a port"),
+        events: receiver,
+    };
     let mut one = Node::start(setup(&authority, 1, loopback(0), vec![peer(2, two.address())]));
     one.wait_up(2).await;
     two.wait_up(1).await;

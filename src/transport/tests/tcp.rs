@@ -165,7 +165,7 @@ async fn a_silent_connection_counts_as_a_peer_only_beside_a_node_of_version_0_2(
 
     // Like a node of version 0.2, this one announces another port.
     let old = setup(&authority, 2, loopback(0), vec![peer(1, loopback(1))]);
-    let old = Transport::start_with(old, &TcpPort::Taken, Default::default(), mpsc::channel(1).0).unwrap();
+    let old = Transport::start(old, &TcpPort::Taken, Default::default(), mpsc::channel(1).0).unwrap();
     let mut node = Node::start(setup(&authority, 1, loopback(0), vec![peer(2, old.local_addr())]));
     node.wait_up(2).await;
     let word = node.transport.shared.exit_port.word;

@@ -71,7 +71,10 @@ fn requests(sender: &Identity, receiver: NodeId) -> Vec<(String, RequestBody)> {
         ("heal", RequestBody::Heal { peers: Vec::new() }),
     ];
     let others = [
-        ("settings", RequestBody::ChangeSettings(Box::new(SettingsChange::new(Settings::default(), None)))),
+        (
+            "settings",
+            RequestBody::ChangeSettings(Box::new(SettingsChange { settings: Settings::default(), only_if: None })),
+        ),
         ("set witness", RequestBody::SetWitness(String::new())),
         ("check witness", RequestBody::CheckWitness),
         ("probe witness", RequestBody::ProbeWitness { address: String::new(), marker: 0 }),

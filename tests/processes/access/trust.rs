@@ -123,7 +123,8 @@ fn speaks_no_raft(home: &Home, client: &str) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("there are threads");
     runtime.block_on(async {
         let (sender, mut events) = tokio::sync::mpsc::channel(1_024);
-        let intruder = Transport::start(setup, sender).expect("a port is free");
+        let intruder = Transport::start(setup, &raftctl_transport::tcp_port::TcpPort::Own, Default::default(), sender)
+            .expect("a port is free");
         let node = home.0.path().join("demo/nodes/n2/node.log");
         let refused = || fs::read_to_string(&node).expect("n2 has a log").contains("client app");
         let deadline = Instant::now() + TIMEOUT;

@@ -147,8 +147,16 @@ fn a_tab_offers_clusters_and_the_nodes_of_the_one_already_typed() {
         let complete = |arguments: &[&str]| {
             let index = (arguments.len() - 1).to_string();
             let mut command = home.raftctl(&["--"]);
-            command.args(arguments).env("COMPLETE", shell).env("_CLAP_COMPLETE_INDEX", index).env("_CLAP_IFS", "\n");
-            Ran::from(command.output().expect("the binary runs"))
+            match shell {
+                "bash" => command.arg(arguments.join(" ")).args(arguments.last()),
+                _ => command.args(arguments).env("_CLAP_COMPLETE_INDEX", index).env("_CLAP_IFS", "\n"),
+            };
+            let mut ran = Ran::from(command.env("COMPLETE", shell).output().expect("the binary runs"));
+            if shell == "zsh" {
+                ran.stdout =
+                    ran.stdout.lines().flat_map(|line| [line.strip_prefix('.').expect("a mark"), "\n"]).collect();
+            }
+            ran
         };
         let clusters = complete(&["raftctl", "--cluster", ""]);
         assert_eq!(clusters.stdout.lines().collect::<Vec<_>>(), ["first", "second"], "{shell}");

@@ -188,23 +188,21 @@ fn flags_are_offered_only_after_a_dash() {
 #[ignore = "thorough"]
 fn a_completed_key_is_one_word_in_every_shell() {
     let home = cluster();
-    a_script_of_an_earlier_version_gets_plain_keys_only(&home);
+    a_script_of_an_earlier_version_gets_no_keys(&home);
     for (program, setup) in shells() {
         check(&home, program, &setup);
     }
 }
 
-/// The completion script of an earlier version inserts candidates without quotes, so raftctl offers it only keys that
-/// need none.
-fn a_script_of_an_earlier_version_gets_plain_keys_only(home: &Home) {
+/// The completion script of an earlier version inserts candidates without quotes, so raftctl offers it nothing.
+fn a_script_of_an_earlier_version_gets_no_keys(home: &Home) {
     let offered = |typed: &str| {
         let mut command = raftctl(home.0.path(), &["--", "raftctl", "get", typed]);
         command.env("COMPLETE", "bash").env("_CLAP_COMPLETE_INDEX", "2").env("_CLAP_IFS", "\n");
         Ran::from(command.output().expect("the binary runs")).stdout
     };
-    wait_until("a plain key is offered", || offered("user") == "user:17");
-    assert_eq!(offered("semi"), "");
     wait_until("`del` offers keys", || home.follow("COMPLETE=fish raftctl -- raftctl del user").stdout == "user:17\n");
+    assert_eq!(offered("semi"), "");
 }
 
 /// The fixed script in `completions/` knows commands and flags, but no keys. It also completes names of files.

@@ -107,7 +107,6 @@ fn refused(error: &RescueError, target: Target) -> Failure {
              that LACKS the writes that only the logs have; list them with ",
             raftctl("log show").with("DIR"),
         )),
-        _ => Failure::new(Code::Damaged, error.to_string()).fix("add copies of the other members"),
     }
 }
 

@@ -133,7 +133,7 @@ impl Operator for ClusterOperator<'_> {
     }
 
     fn watch(&self, timeout: Duration, done: &dyn Fn(&ClusterView) -> bool) -> Result<ClusterView, Failure> {
-        status_report::wait_for_report(&self.context, self.cluster, timeout, done)
+        status_report::wait_for(&self.context, self.cluster, timeout, done)
     }
 
     fn watch_newcomer(

@@ -8,7 +8,6 @@ use super::command::Command;
 use super::world::{World, cluster_id};
 use crate::drive::Round;
 use crate::plan::Goal;
-use crate::plan::action::ReplacementCheck;
 use crate::replacing::decide;
 use crate::replacing::evidence::{Caller, Evidence, Intent, OldNodes, Start, Store, StoreRole};
 
@@ -20,10 +19,14 @@ impl World {
 }
 
 impl Command<'_> {
-    pub(super) fn check_replacement(&self, check: ReplacementCheck, round: &Round) -> Result<(), Failure> {
+    pub(super) fn check_replacement(
+        &self,
+        check: Option<raftctl_raft::ClusterId>,
+        round: &Round,
+    ) -> Result<(), Failure> {
         let Goal::Recovered(file) = &self.typed.goal else { return Ok(()) };
         let world = self.run.world.borrow();
-        let at = (0..world.clusters.len()).find(|at| Some(cluster_id(*at)) == check.ended).expect("it has a survivor");
+        let at = (0..world.clusters.len()).find(|at| Some(cluster_id(*at)) == check).expect("it has a survivor");
         let id = cluster_id(at);
         let name = "prod".to_owned();
         let mut folder = FolderFacts::new(&name, id);

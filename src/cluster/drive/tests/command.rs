@@ -514,8 +514,8 @@ pub(super) fn log_of(world: &World, site: &Site) -> Option<Log> {
         time: None,
         voter_sets: vec![disk.voters.clone()],
         members: disk.members.clone(),
-        witnesses: Some(disk.witness.iter().map(witness).collect()),
-        stores: Some(Vec::new()),
+        witnesses: disk.witness.iter().map(witness).collect(),
+        stores: Vec::new(),
         can_vote: !disk.is_removed && !disk.is_copy,
         is_running: site.has_process(),
         is_retired: disk.is_removed,
@@ -683,7 +683,7 @@ impl Backend for Command<'_> {
         {
             return Err(Error::Lost.into());
         }
-        if let Check::Replacement(check) = check {
+        if let Check::Replacement { ended: check } = check {
             self.check_replacement(*check, round)?;
         }
         Ok(self.alive()?)

@@ -98,7 +98,7 @@ fn alter(mistake: Mistake, driver: &Driver, observed: &Observed, mut plan: Plan)
         LeavesWitnessOpen => plan.actions.retain(|action| !matches!(action, Action::CloseWitness { .. })),
         ReplacesUnasked => plan.questions.retain(|question| !matches!(question, Question::ReplaceDamaged { .. })),
         IgnoresOldCluster => plan.refusal = None,
-        SkipsDecision => plan.checks.retain(|check| !matches!(check, Check::Replacement(_))),
+        SkipsDecision => plan.checks.retain(|check| !matches!(check, Check::Replacement { .. })),
         RestartsAllAtOnce => {
             // It restarts all nodes at once for a new setting, as it may for `cluster restart`.
             for action in &mut plan.actions {

@@ -87,7 +87,7 @@ impl Survivor {
         Log {
             outline,
             voter_sets: vec![(1..=VOTERS).map(|voter| (NodeId(voter), String::new())).collect()],
-            stores: Some(vec![address_of(self.store)]),
+            stores: vec![address_of(self.store)],
             can_vote: self.node != Node::Learner,
             ..Log::example(&Route::new("n", "h", true), id_of(at), NodeId(node), last_change(&self.log).id())
         }
@@ -242,7 +242,6 @@ impl World {
             ended: Some(id_of(at)),
             may_be_copies: request.place == Place::ByHand,
             are_all_seen: request.is_of_pod() && request.reaches_all && self.clusters[at].status == Status::Lost,
-            has_old_binary: false,
         }
     }
 }

@@ -97,9 +97,7 @@ impl Mistake {
             (AsksOnlyReachableNodes, _) => {
                 attempt.life.values_mut().for_each(|life| drop(life.take_if(|life| matches!(life, Life::Archive(_)))));
             }
-            (IgnoresStoreOfSurvivor, _) => {
-                attempt.nodes.remains.logs.iter_mut().for_each(|log| log.stores = Some(Vec::new()))
-            }
+            (IgnoresStoreOfSurvivor, _) => attempt.nodes.remains.logs.iter_mut().for_each(|log| log.stores.clear()),
             (RestoresOutdatedStore, _) => *role = StoreRole::Own,
             (IgnoresWitness, _) => attempt.nodes.remains.witnesses.clear(),
             (ComparesBareIndex, Start::Recovery { .. }) => {

@@ -245,28 +245,27 @@ fn a_restore_does_not_fence_staging_that_once_shared_the_store() {
 }
 
 /// The verdict of a recovery whose file names `store`, and whose survivor reports the `recorded` ones.
-fn recovery_with(store: Named, recorded: Option<&[&str]>) -> String {
+fn recovery_with(store: Named, recorded: &[&str]) -> String {
     let mut world = Run { place: Hosts, version: Version::Current, steps: vec![Isolate(0, Follower), Lose(0)] }.play();
     let mut attempt = world.begin(Request { store, ..Hosts.wants(Recover(0, None)) }).unwrap();
-    attempt.nodes.remains.logs[0].stores = recorded.map(|all| all.iter().map(ToString::to_string).collect());
+    attempt.nodes.remains.logs[0].stores = recorded.iter().map(ToString::to_string).collect();
     attempt.stores.truncate(1);
     world.read_and_decide(&mut attempt);
     attempt.verdict()
 }
 
 #[test]
-fn a_recovery_warns_if_an_older_agent_reports_no_stores() {
-    assert_eq!(recovery_with(Named::Present, None), "successor from the survivor, StoreNotChecked");
-    assert_eq!(recovery_with(Named::Present, Some(&[])), "successor from the survivor");
+fn a_recovery_does_not_warn_if_its_survivor_had_no_store() {
+    assert_eq!(recovery_with(Named::Present, &[]), "successor from the survivor");
 }
 
 #[test]
 fn a_recovery_warns_if_the_store_of_its_survivor_is_empty() {
-    let verdict = |store| recovery_with(store, Some(&[EMPTY_STORE]));
+    let verdict = |store| recovery_with(store, &[EMPTY_STORE]);
     assert_eq!(verdict(Named::Empty), "successor from the survivor, StoreNotChecked");
     assert_eq!(verdict(Named::Present), "successor from the survivor, FormerStoreUnreadable");
     // The backup was about to move to the empty store.
-    assert_eq!(recovery_with(Named::Present, Some(&[EMPTY_STORE, &address_of(0)])), "successor from the survivor");
+    assert_eq!(recovery_with(Named::Present, &[EMPTY_STORE, &address_of(0)]), "successor from the survivor");
 }
 
 #[test]

@@ -7,6 +7,7 @@ use super::{
     BUCKET_BYTES, ELEMENT_BYTES, KIND_BRANCH, KIND_LEAF, MAGIC, META_BYTES, META_SUMMED_BYTES, PAGE_HEAD_BYTES,
     VERSION, checksum,
 };
+pub(super) use crate::codec::record::{u32_at, u64_at};
 
 /// Smallest and largest size of a page. If the first meta page is damaged, the size is unknown, and the reader looks
 /// for the second one at each place that it may have.
@@ -287,12 +288,4 @@ impl Meta {
 
 pub(super) fn u16_at(bytes: &[u8], at: usize) -> u16 {
     u16::from_le_bytes(bytes[at..at + 2].try_into().expect("two bytes are two bytes"))
-}
-
-pub(super) fn u32_at(bytes: &[u8], at: usize) -> u32 {
-    u32::from_le_bytes(bytes[at..at + 4].try_into().expect("four bytes are four bytes"))
-}
-
-pub(super) fn u64_at(bytes: &[u8], at: usize) -> u64 {
-    u64::from_le_bytes(bytes[at..at + 8].try_into().expect("eight bytes are eight bytes"))
 }

@@ -80,7 +80,7 @@ impl Convert<SettingsChangeMessage> for SettingsChange {
     fn from_message(message: SettingsChangeMessage) -> Result<SettingsChange, EntryError> {
         let settings = Convert::from_message(message.settings.ok_or(EntryError::UnknownCommand)?)?;
         let at = LogId::new(message.only_if_index, message.only_if_term);
-        Ok(SettingsChange::new(settings, (at != LogId::ZERO).then_some(at)))
+        Ok(SettingsChange { settings, only_if: (at != LogId::ZERO).then_some(at) })
     }
 }
 

@@ -206,7 +206,7 @@ pub(super) fn sample(faults: InjectedFaults) -> crate::api::NodeStatus {
             read_ms: 2,
             is_waiting: true,
         }),
-        oldest_state: Some(OldestState::new(raftctl_raft::Index(7), 1_766_000_000_000)),
+        oldest_state: Some(OldestState { index: raftctl_raft::Index(7), wall_ms: 1_766_000_000_000 }),
         backup: Some(ArchiveFacts { until_ms: Some(9), gaps: vec![(3, 5)], ..ArchiveFacts::default() }),
         clock_ms: Some(1_766_000_000_001),
         build: Some("0123456789ab".to_owned()),

@@ -56,11 +56,6 @@ convert! { StoreQuery = QueryKind {
     [separator] (StoreQuery::Sums { prefix, separator }) = (QueryKind::Sums(SumsMessage { prefix, separator })),
 } }
 
-/// Encodes the result of a query for `Answer::Found`.
-pub fn encode_found(result: QueryResult) -> Vec<u8> {
-    encode_page(result, Vec::new())
-}
-
 /// As `encode_found`, with the leases of the keys in the result.
 pub fn encode_page(result: QueryResult, leases_of_keys: Vec<LeaseInfo>) -> Vec<u8> {
     let what = match result {
@@ -84,12 +79,6 @@ pub fn encode_page(result: QueryResult, leases_of_keys: Vec<LeaseInfo>) -> Vec<u
 
 /// # Errors
 /// The bytes are something else, or of a later version.
-pub fn decode_found(result: Vec<u8>) -> Result<QueryResult, EntryError> {
-    decode_page(result).map(|(result, _)| result)
-}
-
-/// # Errors
-/// As `decode_found`.
 pub fn decode_page(result: Vec<u8>) -> Result<(QueryResult, Vec<LeaseInfo>), EntryError> {
     let message = ResultMessage::decode(Bytes::from(result)).map_err(malformed)?;
     let result = match message.what.ok_or(EntryError::UnknownCommand)? {
@@ -219,8 +208,8 @@ mod tests {
             Ok(QueryResponse::Program(ProgramAnswer::Done(b"1".to_vec()))),
             Err(StoreError::Compacted { oldest: 7 }),
         ] {
-            assert_eq!(decode_found(encode_found(result.clone())), Ok(result));
+            assert_eq!(decode_page(encode_page(result.clone(), Vec::new())), Ok((result, Vec::new())));
         }
-        assert_eq!(decode_found(Vec::new()), Err(EntryError::UnknownCommand), "an answer of a later version");
+        assert_eq!(decode_page(Vec::new()), Err(EntryError::UnknownCommand), "an answer of a later version");
     }
 }

@@ -80,7 +80,7 @@ impl Log {
     /// A snapshot of the state. It holds everything that replicas compare.
     fn image(&self) -> Vec<u8> {
         let mut image = Vec::new();
-        let Ok(()) = encode_image::<Infallible>(&self.machine, &mut |piece| {
+        let Ok(()) = encode_image::<Infallible>(None, &self.machine, &mut |piece| {
             image.extend_from_slice(piece);
             Ok(())
         });

@@ -228,11 +228,11 @@ impl Described {
             members: config.members.iter().map(|member| (member.name.clone(), member.address.clone())).collect(),
             can_vote: !node.is_removed,
             damage: None,
-            last_write_term: None,
-            outline: None,
-            witnesses: Some(Vec::new()),
+            last_write_term: 1,
+            outline: raftctl_inspect::outline::Outline::ending_at(raftctl_raft::LogId::new(9, 1)),
+            witnesses: Vec::new(),
             successor: self.successor.clone(),
-            stores: Some(Vec::new()),
+            stores: Vec::new(),
         }
     }
 }

@@ -49,18 +49,18 @@ struct World {
 
 /// What happened in a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Formed {
+struct Formed {
     /// Clusters that were created, each after the last disk of the one before it was lost.
-    pub clusters: usize,
+    clusters: usize,
     /// Whether a majority of the disks was lost, so that the nodes wait for an operator.
-    pub needs_recovery: bool,
+    needs_recovery: bool,
 }
 
 /// Simulates the nodes of one list of peers. `is_hasty` plants a mistake, which some seeds must find.
 ///
 /// # Errors
 /// Two clusters existed at once, or a cluster with a majority did not become complete.
-pub fn form(seed: u64, is_hasty: bool) -> Result<Formed, String> {
+fn form(seed: u64, is_hasty: bool) -> Result<Formed, String> {
     let mut random = SeededRng::new(seed);
     let nodes = (0..*random.pick(&[1, 2, 3, 3, 3, 4, 5])).map(|_| Node::default()).collect();
     let (loss, faults) = (*random.pick(&[0, 20_000, 200_000]), *random.pick(&[3_000, 20_000, 100_000]));
