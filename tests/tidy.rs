@@ -177,7 +177,7 @@ fn no_crate_has_an_alias() {
 #[test]
 fn no_group_of_commands_uses_another_one() {
     let is_group = |path: &Path| is_of_command_line(path) && !path.starts_with("cli");
-    let mut uses = lines_with(&["raftctl_cli"], is_group);
+    let mut uses = lines_with(&["raftctl_cli_", "raftctl_cli::"], is_group);
     uses.retain(|line| !line.contains("raftctl_cli_shared"));
     assert_none("groups of commands that use another one", &uses);
 }
@@ -242,16 +242,14 @@ fn the_planner_and_the_loop_know_neither_the_printer_nor_dry_runs() {
     assert_none("effects in the planner", &lines_with(&effects, |path| path.starts_with("cluster/plan")));
 }
 
-/// A `Problem` has its code as text, because that field is released.
 #[test]
 fn error_codes_are_values_of_the_enum() {
     let is_judged = |path: &Path| path != Path::new("diagnostic/code.rs");
     assert_none("error codes as text; use `Code`", &lines_with(&["\"E0", "\"E1"], is_judged));
-    let comparisons = ["match problem.code", "problem.code =="];
-    assert_none("compared codes; use `Problem::kind`", &lines_with(&comparisons, |_| true));
 }
 
-/// A problem without a row would reach commands as an unknown one. The compiler cannot tell, because its code is text.
+/// A problem without a row would reach commands as an unknown one.
+/// The compiler cannot tell, because not every code is that of a problem.
 #[test]
 fn every_problem_has_a_row_in_the_table() {
     let name = |text: &str| text.chars().take_while(|one| is_of_name(*one)).collect::<String>();

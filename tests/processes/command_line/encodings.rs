@@ -21,7 +21,6 @@ fn saved(text: &str) -> Vec<(&'static str, Vec<u8>)> {
         ("returns", text.replace('\n', "\r").into()),
         ("utf16-le", utf16(&marked, u16::to_le_bytes)),
         ("utf16-be", utf16(&marked, u16::to_be_bytes)),
-        ("utf16-no-mark", utf16(text, u16::to_le_bytes)),
     ]
 }
 
@@ -105,6 +104,9 @@ fn the_bytes_of_values_stay_as_they_are(home: &Home) {
     assert_eq!(read, b"gr\xfcn\r");
     let ran = fed(home, &["submit", "txn", "-f", "-"], b"then:\n  - { op: put, key: a, value: gr\xfcn }\n");
     assert!(ran.exit == 2 && ran.stderr.contains("E0518") && ran.stderr.contains("line 2, column"), "{ran:?}");
+    let unmarked: Vec<u8> = "put a b\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let ran = fed(home, &["submit", "-"], &unmarked);
+    assert!(ran.exit == 2 && ran.stderr.contains("E0518") && ran.stderr.contains("UTF-16"), "{ran:?}");
 }
 
 /// Submits the output of a scan to the same cluster, after removing the keys.
