@@ -12,7 +12,7 @@ use raftctl_cli_shared::terminal::lines::{Lines, Missing};
 use raftctl_cli_shared::text::words;
 use raftctl_diagnostic::advice::CommandKind::{Changes, LastResort, Reads, Template};
 use raftctl_diagnostic::advice::{Advice, CommandKind, last_resort, raftctl, same_command, shell};
-use raftctl_kv::codec::previous_release::advice_in;
+use raftctl_kv::api::previous_release::advice_in;
 
 use crate::Cli;
 use crate::command_list::definition;

@@ -884,8 +884,7 @@ mod tests {
     #[test]
     fn a_wrong_clock_is_reported_if_no_member_can_answer() {
         let because = raftctl_kv::api::Reason::Clocks.because("it is not valid now");
-        let source =
-            DialError::Untrusted { address: "127.0.0.1:7101".parse().unwrap(), because: because.into() }.into();
+        let source = DialError::Untrusted { address: "127.0.0.1:7101".parse().unwrap(), because }.into();
         let cause = Cause::Unreachable { node: "n1".to_owned(), source };
         let answers: Vec<_> =
             answers(&[]).into_iter().map(|(node, _)| (node, Err(ClientError::Denied(cause.clone())))).collect();

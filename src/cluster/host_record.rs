@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::outline::Outline;
-use raftctl_kv::codec::previous_release;
+use raftctl_kv::api::previous_release;
 use raftctl_raft::{ClusterId, LogId};
 use raftctl_storage::layout::OldNode;
 use serde::{Deserialize, Serialize};

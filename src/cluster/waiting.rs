@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_kv::codec::previous_release::advice_in;
+use raftctl_kv::api::previous_release::advice_in;
 use raftctl_system::process::start_of;
 use raftctl_transport::identity::Handover;
 use serde::de::DeserializeOwned;

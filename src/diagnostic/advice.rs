@@ -74,9 +74,12 @@ pub struct SameCommand(Vec<Change>);
 /// An option is named by its long form, such as `--file`, and a positional argument by its field, such as `file`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Change {
+    // serde has no form for an `OsString` in WebAssembly, where no command line exists.
+    #[cfg_attr(target_family = "wasm", serde(skip))]
     Set(String, Option<OsString>),
     Remove(String),
     /// Adds a positional argument.
+    #[cfg_attr(target_family = "wasm", serde(skip))]
     Append(OsString),
     /// Replaces a value wherever it stands, also in `KEY=VALUE`.
     Replace {

@@ -454,8 +454,8 @@ mod tests {
             ["root", "ann"].map(|user| Credential::Certificate { user: user.into() })
         );
 
-        let mut changed = ClientRules::default();
-        changed.revocations = Revocations(vec![("ann".to_owned(), i64::MAX)]);
+        let mut changed =
+            ClientRules { revocations: Revocations(vec![("ann".to_owned(), i64::MAX)]), ..ClientRules::default() };
         changed.declarations.etcd_password_login = true;
         let changed = encrypted(changed);
         assert_eq!(right(&changed, &writer), None, "a refused certificate does not fall back to a password");

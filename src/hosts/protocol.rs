@@ -22,7 +22,7 @@ use raftctl_cluster::takeover::Takeover;
 use raftctl_diagnostic::advice::Wording;
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_inspect::outline::Outline;
-use raftctl_kv::codec::previous_release::SentAdvice;
+use raftctl_kv::api::previous_release::SentAdvice;
 use raftctl_raft::{ClusterId, LogId, NodeId};
 use raftctl_storage::layout::{BackupConfig, NodeFile, OldNode, ProgramCommand};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};

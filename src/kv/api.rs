@@ -18,6 +18,7 @@ mod facts;
 mod faults;
 mod files;
 pub mod judgement;
+pub mod previous_release;
 pub mod problems;
 mod reasons;
 mod states;

@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     fn event(id: u64, ask: RequestBody) -> TransportEvent {
-        TransportEvent::ClientRequests { client: ClientId(1), requests: vec![Request { id, ask }.into()] }
+        TransportEvent::ClientRequests { client: ClientId(1), requests: vec![Request { id, ask }] }
     }
 
     fn write(id: u64, bytes: usize) -> TransportEvent {
@@ -149,7 +149,7 @@ mod tests {
         let (mut batching, mut now, mut size) = (Batching::default(), Time::default(), 0);
         let mut writes = (0..clients).cycle().map(|client| {
             let request = Request { id: 1, ask: RequestBody::Write(vec![0].into()) };
-            TransportEvent::ClientRequests { client: ClientId(client), requests: vec![request.into()] }
+            TransportEvent::ClientRequests { client: ClientId(client), requests: vec![request] }
         });
         for turn in 0..5_000 {
             let mut arrived = writes.by_ref().take(if turn == 4_000 { BUSY_GROUP_MIN } else { 1 }).collect();

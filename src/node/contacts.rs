@@ -93,7 +93,7 @@ impl EventLoop {
                 Distrust::Authority => Code::CertificateRefused,
             };
             let message = format!("{own} cannot connect to {name}: {because}");
-            Some(Problem::new(code, Severity::Error, Some(name), message, raftctl("explain").with(&code)))
+            Some(Problem::new(code, Severity::Error, Some(name), message, raftctl("explain").with(code)))
         };
         apart.filter_map(problem).collect()
     }

@@ -171,8 +171,8 @@ mod tests {
 
     fn faults(late_ms: u64, peers: &[u64], disk_ms: u64) -> InjectedFaults {
         let peers: Vec<NodeId> = peers.iter().copied().map(NodeId).collect();
-        let mut faults = InjectedFaults::default();
-        faults.links = CutLinks { from: peers.clone(), to: peers };
+        let mut faults =
+            InjectedFaults { links: CutLinks { from: peers.clone(), to: peers }, ..InjectedFaults::default() };
         (faults.late, faults.slow_disk) = (Duration::from_millis(late_ms), Duration::from_millis(disk_ms));
         faults
     }

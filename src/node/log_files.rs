@@ -27,7 +27,7 @@ impl EventLoop {
             let read = read.await.unwrap_or_else(|| Err("the node is stopping".to_owned()));
             let refused = |because: String| Answer::Refused(Refused::Unavailable { because: because.into() });
             let answer = read.map_or_else(refused, |bytes| Answer::SnapshotPart(bytes.into()));
-            place.send((client, Response { id, answer }.into()));
+            place.send((client, Response { id, answer }));
         });
     }
 }

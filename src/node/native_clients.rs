@@ -377,7 +377,7 @@ mod tests {
         clients.receive(now, client, &mut vec![Request { id: 1, ask: write(deletion()) }]);
         clients.admit(client, &mut write(deletion()), true, by_prefixes).unwrap_err();
         assert_eq!((meter.loads()[0].requests, meter.loads()[0].writes), (1, 0));
-        clients.note_answered(now, client, &Response { id: 1, answer: Answer::Refused(Refused::Busy) }.into());
+        clients.note_answered(now, client, &Response { id: 1, answer: Answer::Refused(Refused::Busy) });
         assert_eq!(meter.render("", &clients.durations, &[]), meter.render("", &Durations::default(), &[]));
     }
 

@@ -156,7 +156,7 @@ impl EventLoop {
             tokio::spawn(async move {
                 let _permit = permit;
                 let answer = read_program(program, &state_handle, read, (query.consistency, query.at_least)).await;
-                let answer = answer.unwrap_or_else(|because| Answer::Refused(because));
+                let answer = answer.unwrap_or_else(Answer::Refused);
                 place.send((client, Response { id, answer }));
             });
             return Ok(());
@@ -182,7 +182,7 @@ impl EventLoop {
                     Err(refused(error))
                 }
             };
-            let answer = answer.unwrap_or_else(|because| Answer::Refused(because));
+            let answer = answer.unwrap_or_else(Answer::Refused);
             place.send((client, Response { id, answer }));
         });
         Ok(())

@@ -397,8 +397,7 @@ impl StoryRecorder {
         let details = self.details.as_deref().filter(|_| request.detailed).map(|details| &details.buffer);
         let mut events = self.events.after(after).peekable();
         let mut others = details.into_iter().flat_map(|buffer| buffer.after(after)).peekable();
-        let mut header = PartHeader::default();
-        header.node = self.names.name_of(core.id());
+        let mut header = PartHeader { node: self.names.name_of(core.id()), ..PartHeader::default() };
         (header.process, header.up_to, header.now_us) = (self.process, self.number, self.micros(now));
         let member = |one: &raftctl_raft::Member| PartMember::new(one.id.0, &one.name, &one.address);
         header.members = core.config().members.iter().map(member).collect();

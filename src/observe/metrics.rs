@@ -432,9 +432,7 @@ mod tests {
         let syncs = Histogram { buckets: vec![(0.000_05, 3), (0.001, 4)], slower: 1, total_seconds: 0.25 };
         let judgement = Some(Judgement::by_leader(&status, &Known::default()));
         let wall_ms = 86_400_500;
-        let mut checks = CheckFacts::default();
-        checks.files_passed_ms = Some(90_000);
-        checks.repairs = 2;
+        let checks = CheckFacts { files_passed_ms: Some(90_000), repairs: 2, ..CheckFacts::default() };
         MetricsInput {
             status: NodeStatus { checks: Some(checks), ..status },
             wall_ms,

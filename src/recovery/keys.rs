@@ -168,8 +168,10 @@ impl Restore<'_> {
     /// Compares the former state with the present one.
     async fn plan(&self, frontend: &dyn Frontend, client: &mut Client) -> Result<Vec<KeyPlan>, Failure> {
         let (former, timeout) = (&self.former.loaded.image, frontend.timeout_or(REQUEST_TIMEOUT));
-        let mut present = Present::default();
-        present.entries = entries(client, &self.keys, |now| self.reduced(now), timeout).await?;
+        let mut present = Present {
+            entries: entries(client, &self.keys, |now| self.reduced(now), timeout).await?,
+            ..Present::default()
+        };
         if !former.map().leases().is_empty() {
             present.leases = leases(client, timeout).await?;
             let status = leader_status(frontend, client).await?;

@@ -961,7 +961,7 @@ mod tests {
         }
 
         fn respond(&mut self, node: u64, id: u64, answer: Answer) {
-            self.notify(node, self.generation(node), LinkChange::Responses(vec![Response { id, answer }.into()]));
+            self.notify(node, self.generation(node), LinkChange::Responses(vec![Response { id, answer }]));
             self.settle();
         }
 

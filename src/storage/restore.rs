@@ -80,8 +80,7 @@ pub fn bootstrap_joining(
 ) -> Result<(), BootstrapError> {
     let (config, settings) = (Config::clone(&from.meta.config), from.settings.clone());
     let new = Bootstrap { cluster_id, node, storage, config, settings, wall_ms: 0 };
-    let mut record = CheckRecord::default();
-    record.copied = true;
+    let record = CheckRecord { copied: true, ..CheckRecord::default() };
     bootstrap_after_snapshot(&(Arc::new(RealDisk) as Arc<dyn Disk>), dir, &new, from, Some(&record))
 }
 

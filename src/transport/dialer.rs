@@ -12,8 +12,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use futures_util::FutureExt as _;
 use quinn::ConnectionError;
+use raftctl_kv::api::previous_release::explanation_of_close;
 use raftctl_kv::api::{DialError, Reason};
-use raftctl_kv::codec::previous_release::explanation_of_close;
 use raftctl_net::host_names::addresses_of;
 use raftctl_raft::{ClusterId, NodeId};
 use tokio::net::TcpStream;

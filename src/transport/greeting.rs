@@ -1,7 +1,7 @@
 //! The hello between two nodes: what a node says of itself, and whether it accepts what the other one says.
 
+use raftctl_kv::api::previous_release::VERSION;
 use raftctl_kv::codec::frame::{ConnectionKind, Hello, MESSAGES_VERSION, MESSAGES_VERSION_MIN, PROTOCOL_VERSION};
-use raftctl_kv::codec::previous_release::VERSION;
 use raftctl_raft::{NodeId, Registration, StorageId};
 use tokio::sync::watch;
 

@@ -69,7 +69,7 @@ impl LocalConnection {
         let size_of = |request: &Request| command_bytes(request) as u64;
         let refuse = |request: Request| {
             let because = Refused::ValueTooLarge { size_bytes: size_of(&request), limit_bytes };
-            (self.client, Response { id: request.id, answer: Answer::Refused(because) }.into())
+            (self.client, Response { id: request.id, answer: Answer::Refused(because) })
         };
         let refused: Vec<_> = requests.extract_if(.., |request| size_of(request) > bytes_max).map(refuse).collect();
         shared.local_clients.deliver(refused);

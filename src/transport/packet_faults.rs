@@ -293,8 +293,7 @@ mod tests {
     }
 
     fn faults(late_ms: u64, jitter_ms: u64, loss_per_million: u32) -> InjectedFaults {
-        let mut faults = InjectedFaults::default();
-        faults.links = CutLinks::default();
+        let mut faults = InjectedFaults { links: CutLinks::default(), ..InjectedFaults::default() };
         (faults.late, faults.jitter) = (Duration::from_millis(late_ms), Duration::from_millis(jitter_ms));
         faults.loss_per_million = loss_per_million;
         faults

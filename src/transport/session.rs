@@ -280,7 +280,7 @@ impl ClientSlot {
     /// Replaces what was read by a refusal if the client has too much to read already.
     pub(crate) fn refused_if_behind(&self, shared: &Shared, response: Response) -> Response {
         match is_read(&response.answer) && self.is_behind(shared) {
-            true => Response { id: response.id, answer: Answer::Refused(Refused::Busy) }.into(),
+            true => Response { id: response.id, answer: Answer::Refused(Refused::Busy) },
             false => response,
         }
     }

@@ -115,7 +115,7 @@ impl SessionMemory {
         match self.account.try_take(Purpose::Answer, bytes) {
             Ok(grant) => (response, grant),
             Err(shortage) => {
-                (Response { id: response.id, answer: Answer::Refused(refusal(shortage)) }.into(), Grant::default())
+                (Response { id: response.id, answer: Answer::Refused(refusal(shortage)) }, Grant::default())
             }
         }
     }

@@ -16,9 +16,11 @@ pub(crate) fn explain_times(reason: &str, has_present_time: bool) -> Explanation
     let Some(now) = time("verification time ") else { return reason.into() };
     let clock = |conjunction: &str, limit: jiff::Timestamp, direction: &str| {
         let apart = humantime::format_duration(Duration::from_secs(now.as_second().abs_diff(limit.as_second())));
-        has_present_time
-            .then(|| format!(", {conjunction} the local clock says {now}, {apart} {direction}"))
-            .unwrap_or_default()
+        if has_present_time {
+            format!(", {conjunction} the local clock says {now}, {apart} {direction}")
+        } else {
+            String::new()
+        }
     };
     if let Some(begins) = time("not valid before ") {
         let clock = clock("but", begins, "earlier");

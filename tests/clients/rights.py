@@ -116,7 +116,7 @@ def methods() -> dict[str, tuple[str, str | None]]:
     """The path for gRPC and that for JSON, by the name of the method."""
     text = (SOURCE / "etcd_protocol/methods.rs").read_text().split("\nmethods! {")[1].split("\n}")[0]
     found = {}
-    for service, lines in re.findall(r'^    "([\w.]+)" \{(.*?)^    \}', text, re.DOTALL | re.MULTILINE):
+    for service, lines in re.findall(r'^    \w+ "([\w.]+)" \{(.*?)^    \}', text, re.DOTALL | re.MULTILINE):
         for name, path in re.findall(r'^ {8}(\w+)(?: "(.+?)")?', lines, re.MULTILINE):
             short = f"Health.{name}" if service.endswith("Health") else name
             assert short not in found, f"two methods are called {short}"

@@ -169,12 +169,11 @@ mod tests {
 
     #[test]
     fn certificates_of_the_old_authority_are_locked_out_except_the_own_one() {
-        let certificate = |(name, issuer, serial): (&str, &str, &str)| {
-            let mut client = KnownClient::default();
-            client.name = name.to_owned();
-            client.issuer = issuer.to_owned();
-            client.serial = serial.to_owned();
-            client
+        let certificate = |(name, issuer, serial): (&str, &str, &str)| KnownClient {
+            name: name.to_owned(),
+            issuer: issuer.to_owned(),
+            serial: serial.to_owned(),
+            ..KnownClient::default()
         };
         let known =
             [("cli", "old", "1"), ("shop", "old", "2"), ("web", "old", "3"), ("web", "new", "4")].map(certificate);

@@ -182,12 +182,11 @@ mod tests {
 
     #[test]
     fn a_known_client_is_declared_with_the_rights_of_all_its_certificates() {
-        let known = |name: &str, role: &str, prefix: &str| {
-            let mut client = KnownClient::default();
-            client.name = name.to_owned();
-            client.role = role.to_owned();
-            client.prefixes = vec![prefix.to_owned()];
-            client
+        let known = |name: &str, role: &str, prefix: &str| KnownClient {
+            name: name.to_owned(),
+            role: role.to_owned(),
+            prefixes: vec![prefix.to_owned()],
+            ..KnownClient::default()
         };
         let mut declarations = Declarations::from_text(r#"{"clients":{"shop":{"role":"reader"}}}"#);
         let all = [

@@ -36,7 +36,7 @@ use raftctl_inspect::bundle::{FileEntry, INSPECTION_FILE, MANIFEST_FILE, Manifes
 use raftctl_inspect::identify::identify;
 use raftctl_inspect::log::Source;
 use raftctl_inspect::redact::{RedactError, redact_log};
-use raftctl_kv::codec::previous_release;
+use raftctl_kv::api::previous_release;
 use raftctl_observe::{LogLine, PROGRAM_MARK, old_log_file};
 use raftctl_raft::event;
 use raftctl_storage::archive::{BUNDLE_ROOT, MEMBERS_MAX};

@@ -14,7 +14,7 @@ use raftctl_cluster::quoting::quoted_path;
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::RequestBody;
-use raftctl_kv::codec::previous_release::silent_finding;
+use raftctl_kv::api::previous_release::silent_finding;
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::identity::{Identity, Subject};
 

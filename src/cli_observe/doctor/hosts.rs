@@ -14,7 +14,7 @@ use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_hosts::fleet::{Fleet, Machine};
 use raftctl_hosts::parallel::at_once;
 use raftctl_hosts::protocol::Invocation;
-use raftctl_kv::codec::previous_release::silent_node;
+use raftctl_kv::api::previous_release::silent_node;
 use raftctl_witness::WitnessAddress;
 use serde::{Deserialize, Serialize};
 

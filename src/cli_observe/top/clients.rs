@@ -156,10 +156,7 @@ mod tests {
     fn node(name: &str, clients: &[(&str, u64, u64)]) -> (String, Option<ClientReport>) {
         let mut report = ClientReport::default();
         for &(name, requests, sent_bytes) in clients {
-            let mut load = ClientLoad::default();
-            load.name = name.to_owned();
-            load.requests = requests;
-            load.sent_bytes = sent_bytes;
+            let load = ClientLoad { name: name.to_owned(), requests, sent_bytes, ..ClientLoad::default() };
             report.loads.push(load);
         }
         (name.to_owned(), Some(report))

@@ -86,6 +86,12 @@ impl Times {
     }
 }
 
+impl Default for Times {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
 /// The records of the selected cluster, from now on and from the past.
 pub struct LiveRecords {
     follower: Follower,

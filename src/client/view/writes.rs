@@ -54,7 +54,7 @@ impl ClusterView {
             _ if self.may_have_hidden_majority() => (fix, "; ", hidden_majority()).into(),
             _ => (fix, "; if a majority is lost for good: ", raftctl("recover").with("--help")).into(),
         };
-        Some(Problem::new(Code::NotWritable, Severity::Error, None, message, Advice::from(fix)))
+        Some(Problem::new(Code::NotWritable, Severity::Error, None, message, fix))
     }
 
     /// Whether the voters that are silent for no known reason are a majority. They may work on the other side of a

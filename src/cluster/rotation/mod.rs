@@ -144,14 +144,14 @@ mod tests {
 
     #[test]
     fn a_client_that_has_renewed_itself_during_the_lock_out_is_named() {
-        let known = [("admin", "new"), ("pod", "new"), ("idle", "old"), ("busy", "new")].map(|(name, issuer)| {
-            let mut client = KnownClient::default();
-            client.name = name.to_owned();
-            client.serial = name.to_owned();
-            client.issuer = issuer.to_owned();
-            client.managed = name == "pod";
-            client
-        });
+        let known =
+            [("admin", "new"), ("pod", "new"), ("idle", "old"), ("busy", "new")].map(|(name, issuer)| KnownClient {
+                name: name.to_owned(),
+                serial: name.to_owned(),
+                issuer: issuer.to_owned(),
+                managed: name == "pod",
+                ..KnownClient::default()
+            });
         assert_eq!(Vec::from_iter(renewed_clients(&known, "new", "admin")), ["busy"]);
     }
 }

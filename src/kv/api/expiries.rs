@@ -73,7 +73,7 @@ pub struct Expiry {
     /// The last time at which something depended on it; none if nothing does any more.
     pub used_s: Option<i64>,
     /// The steps that end the problem.
-    #[serde(flatten, with = "crate::codec::previous_release::sent_advice")]
+    #[serde(flatten, with = "crate::api::previous_release::sent_advice")]
     pub fix: Advice,
 }
 

@@ -21,7 +21,6 @@ pub mod frame;
 pub mod join;
 mod messages;
 pub mod peer;
-pub mod previous_release;
 mod program;
 pub mod record;
 pub mod recovered;

@@ -82,8 +82,10 @@ mod tests {
     /// What this CA expects, and the content that it gives the client `shop`.
     fn filled_by(authority: &Authority) -> (Expectation, Content) {
         let file = "cluster: db\nnodes: 1\nclients: {shop: {role: client}, web: {role: admin}}";
-        let mut rules = ClientRules::default();
-        rules.declarations = raftctl_cluster::spec::parse("f.yaml", file, None, &[]).unwrap().declarations.unwrap();
+        let rules = ClientRules {
+            declarations: raftctl_cluster::spec::parse("f.yaml", file, None, &[]).unwrap().declarations.unwrap(),
+            ..ClientRules::default()
+        };
         let identity = authority.issue_managed("shop", &rules.declarations.clients["shop"].rights, 600).unwrap();
         let expected = Expectation {
             authorities: identity.authorities_pem(),

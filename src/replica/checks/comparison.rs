@@ -122,11 +122,10 @@ mod tests {
 
     #[test]
     fn an_earlier_agreement_does_not_count_after_a_majority_has_differed() {
-        let report = |digest| {
-            let mut report = CheckReport::default();
-            report.verified_to = Index(5);
-            report.checkpoints = vec![Checkpoint::new(Index(5), 3, 1), Checkpoint::new(Index(9), 7, digest)];
-            report
+        let report = |digest| CheckReport {
+            verified_to: Index(5),
+            checkpoints: vec![Checkpoint::new(Index(5), 3, 1), Checkpoint::new(Index(9), 7, digest)],
+            ..CheckReport::default()
         };
         let config = Config { voters: (1..=3).map(NodeId).collect(), ..Config::default() };
         let found = compare(NodeId(1), &report(1), [(NodeId(2), &report(2)), (NodeId(3), &report(2))].into(), &config);

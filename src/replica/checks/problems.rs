@@ -27,15 +27,16 @@ impl Checks {
         let repairs = || self.record.repairs.iter().filter(|repair| repair.succeeded);
         let comparable = self.comparable(core);
         let members = self.peers.reports.keys().copied().filter(|peer| core.config().is_member(*peer));
-        let mut facts = CheckFacts::default();
-        facts.memory_passed_ms = self.passes.passed_ms;
-        facts.compared_ms = self.peers.compared_ms;
-        facts.not_compared = members.filter(|peer| !comparable.contains_key(peer)).collect();
-        facts.refuses_reads = self.is_wrong();
-        facts.needs_replacement = self.needs_replacement(core);
-        facts.repairs = u32::try_from(repairs().count()).unwrap_or(u32::MAX);
-        facts.last_repair_ms = repairs().next_back().map(|repair| repair.wall_ms);
-        facts
+        CheckFacts {
+            memory_passed_ms: self.passes.passed_ms,
+            compared_ms: self.peers.compared_ms,
+            not_compared: members.filter(|peer| !comparable.contains_key(peer)).collect(),
+            refuses_reads: self.is_wrong(),
+            needs_replacement: self.needs_replacement(core),
+            repairs: u32::try_from(repairs().count()).unwrap_or(u32::MAX),
+            last_repair_ms: repairs().next_back().map(|repair| repair.wall_ms),
+            ..CheckFacts::default()
+        }
     }
 
     pub(crate) fn problems(&self, now: Time, core: &Core) -> Vec<Problem> {

@@ -95,7 +95,7 @@ fn stale_reads_pass_those_that_wait_for_a_leader_and_renewals_limit_only_writes(
 }
 
 fn write(id: u64, command: impl Into<bytes::Bytes>) -> Request {
-    Request { id, ask: RequestBody::Write(command.into()) }.into()
+    Request { id, ask: RequestBody::Write(command.into()) }
 }
 
 fn begun(queues: &mut ConnectionQueues) -> Vec<u64> {

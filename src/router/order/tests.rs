@@ -124,7 +124,7 @@ impl World {
     }
 
     fn answer(&mut self, link: u64, id: u64, answer: Answer) {
-        self.tell(link, LinkChange::Responses(vec![Response { id, answer }.into()]));
+        self.tell(link, LinkChange::Responses(vec![Response { id, answer }]));
     }
 
     /// The node takes the next request of a link, and returns whether there was one.

@@ -407,7 +407,7 @@ impl SimulatedCluster {
             return Err(Violation { rule: "R112 one answer", what });
         };
         self.check_written(at, &asked, &response.answer)?;
-        self.tell_client(connection, LinkChange::Responses(vec![response.into()]), Duration::ZERO);
+        self.tell_client(connection, LinkChange::Responses(vec![response]), Duration::ZERO);
         self.client_links.forget_if_over(connection);
         Ok(())
     }

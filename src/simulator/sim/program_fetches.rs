@@ -5,7 +5,7 @@ use core::time::Duration;
 use std::path::Path;
 use std::sync::Arc;
 
-use raftctl_kv::api::{Answer, ClientId, RequestBody, Response};
+use raftctl_kv::api::{Answer, ClientId, RequestBody};
 use raftctl_kv::state_machine::ProgramState;
 use raftctl_raft::{Index, SnapshotId};
 use raftctl_replica::{Input, ProgramFetch};
@@ -47,7 +47,7 @@ impl SimulatedCluster {
     /// A node hears of the connection over which it has asked for a state.
     pub(super) fn fetcher_hears(&mut self, client: usize, connection: ClientId, change: LinkChange) -> Checked {
         let answer = match change {
-            LinkChange::Responses(mut responses) => responses.pop().map(|response| Response::from(response).answer),
+            LinkChange::Responses(mut responses) => responses.pop().map(|response| response.answer),
             _ => None,
         };
         self.program_fetched(client - FIRST, connection, answer)

@@ -11,8 +11,8 @@
 //! A certificate of a predecessor counts as one of the cluster's CA, if it was issued before the takeover.
 
 use raftctl_kv::api::clients::KnownClient;
+use raftctl_kv::api::previous_release;
 use raftctl_kv::api::{Explanation, Reason};
-use raftctl_kv::codec::previous_release;
 use raftctl_raft::{ClusterId, Config};
 
 use super::BACKDATE_MINUTES;

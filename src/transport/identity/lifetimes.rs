@@ -95,11 +95,13 @@ fn expiry_of(kind: ExpiryKind, link: &ChainLink) -> Expiry {
 
 pub(super) fn link_of(der: &[u8]) -> Option<ChainLink> {
     let (_, parsed) = X509Certificate::from_der(der).ok()?;
-    let mut link = ChainLink::default();
-    link.subject = printable(&parsed.subject().to_string());
-    link.issuer = printable(&parsed.issuer().to_string());
-    link.issued_s = parsed.validity().not_before.timestamp();
-    link.expires_s = parsed.validity().not_after.timestamp();
+    let mut link = ChainLink {
+        subject: printable(&parsed.subject().to_string()),
+        issuer: printable(&parsed.issuer().to_string()),
+        issued_s: parsed.validity().not_before.timestamp(),
+        expires_s: parsed.validity().not_after.timestamp(),
+        ..ChainLink::default()
+    };
     for extension in parsed.extensions() {
         match extension.parsed_extension() {
             ParsedExtension::SubjectKeyIdentifier(id) => link.key_id = Some(authority_text(id.0)),
@@ -117,11 +119,7 @@ mod tests {
     use super::*;
 
     fn link(subject: &str, issuer: &str, expires_s: i64) -> ChainLink {
-        let mut link = ChainLink::default();
-        link.subject = subject.to_owned();
-        link.issuer = issuer.to_owned();
-        link.expires_s = expires_s;
-        link
+        ChainLink { subject: subject.to_owned(), issuer: issuer.to_owned(), expires_s, ..ChainLink::default() }
     }
 
     #[test]

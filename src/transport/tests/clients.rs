@@ -48,7 +48,7 @@ async fn ask_in_batches(carrier: fn(Dialer) -> Dialer) {
         node.transport.flush();
         arrived.extend(requests);
     }
-    assert_eq!(arrived, requests_sent.iter().cloned().map(Request::from).collect::<Vec<_>>());
+    assert_eq!(arrived, requests_sent);
     let mut answered = Vec::new();
     while answered.len() < requests_sent.len() {
         answered.extend(responses(&mut client).await.expect("answers come"));
@@ -66,7 +66,7 @@ async fn a_request_above_the_limit_is_refused_and_the_next_one_is_served() {
     let long = Request { id: 1, ask: RequestBody::Write(vec![0; 5 << 20].into()) };
     client.send([long, Request { id: 2, ask: RequestBody::Status }]).expect("the connection is there");
     let (id, requests) = node.wait_requests().await;
-    assert_eq!(requests, [Request { id: 2, ask: RequestBody::Status }.into()]);
+    assert_eq!(requests, [Request { id: 2, ask: RequestBody::Status }]);
     let refused = responses(&mut client).await.expect("a refusal comes");
     let [Response { id: 1, answer: Answer::Refused(Refused::ValueTooLarge { limit_bytes, .. }) }] = &refused[..] else {
         panic!("{refused:?}");
@@ -88,7 +88,7 @@ async fn a_raised_limit_counts_for_clients_that_are_connected() {
     assert!(matches!(refused[..], [Response { id: 1, answer: Answer::Refused(Refused::ValueTooLarge { .. }) }]));
     node.transport.set_max_value_size(4 << 20);
     client.send([long(2)]).expect("the connection is there");
-    assert_eq!(node.wait_requests().await.1, [long(2).into()]);
+    assert_eq!(node.wait_requests().await.1, [long(2)]);
 }
 
 #[tokio::test]

@@ -14,11 +14,11 @@ async fn a_client_in_the_process_is_served_as_over_a_connection_until_the_node_e
     };
     assert_eq!(subject, Subject::Node(NodeId(1)));
 
-    let ask = |id, length| Request::from(Request { id, ask: RequestBody::Write(vec![0; length].into()) });
+    let ask = |id, length| Request { id, ask: RequestBody::Write(vec![0; length].into()) };
     connection.send(vec![ask(1, 4), ask(2, 1 << 20), ask(3, 4)]).await;
     let refused = connection.responses().await.expect("the node runs");
     let because = Refused::ValueTooLarge { size_bytes: 1 << 20, limit_bytes: 8 };
-    assert_eq!(refused, [Response { id: 2, answer: Answer::Refused(because) }.into()]);
+    assert_eq!(refused, [Response { id: 2, answer: Answer::Refused(because) }]);
     let expected = TransportEvent::ClientRequests { client, requests: vec![ask(1, 4), ask(3, 4)] };
     assert_eq!(events.recv().await, Some(expected));
 
@@ -28,7 +28,7 @@ async fn a_client_in_the_process_is_served_as_over_a_connection_until_the_node_e
     }
     transport.flush();
     let answers = connection.responses().await.expect("the node runs");
-    assert_eq!(answers, [answer(3).into(), answer(1).into()]);
+    assert_eq!(answers, [answer(3), answer(1)]);
 
     let other = local.connect().await.expect("the node runs");
     let Some(TransportEvent::ClientOpened { client, .. }) = events.recv().await else {

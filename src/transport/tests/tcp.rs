@@ -10,7 +10,7 @@ async fn exchange(client: &mut ClientConnection, node: &mut Node, bytes: usize) 
     let request = Request { id: 7, ask: RequestBody::Write((0..bytes).map(|at| (at % 251) as u8).collect()) };
     client.send([request.clone()]).unwrap();
     let (id, requests) = node.wait_requests().await;
-    assert!(requests == [request.into()]);
+    assert!(requests == [request]);
     let response = Response { id: 7, answer: Answer::Metrics("m".repeat(bytes)) };
     node.transport.answer(id, response.clone());
     node.transport.flush();

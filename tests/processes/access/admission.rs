@@ -88,7 +88,7 @@ fn requests(sender: &Identity, receiver: NodeId) -> Vec<(String, RequestBody)> {
         ("keep", RequestBody::Keep("".into())),
     ];
     let plain = plain.into_iter().chain(administration.map(|(name, ask)| (name, RequestBody::Administer(ask))));
-    let all = plain.map(|(name, ask)| (name, ask)).chain(others).map(|(name, ask)| (name.into(), ask));
+    let all = plain.chain(others).map(|(name, ask)| (name.to_owned(), ask));
     all.chain(key_requests("shop/a")).chain(key_requests("pay/a")).collect()
 }
 

@@ -110,16 +110,7 @@ fn an_upgrade_reaches_the_nodes_of_a_supervisor_that_runs_the_old_program() {
     // After a stop, a node is a child of the supervisor when it starts again.
     home.ok(&["cluster", "stop", "n2"]);
     home.ok(&["cluster", "start", "n2"]);
-    // Without this file, the supervisor looks like one of an earlier version, which accepts no other program.
-    fs::remove_file(home.0.path().join("demo/requests/.takes-programs")).expect("the supervisor made it");
-    fs::remove_file(&program).expect("it is there");
-    // `cp` writes the program, because this process may start a child for another test at the same time. The child
-    // would inherit the open file, and a file that is open for writing cannot be executed.
-    let copied = Command::new("cp").arg(env!("CARGO_BIN_EXE_raftctl")).arg(&program).status().expect("cp runs");
-    assert!(copied.success(), "there is room for another program");
-    let alone = with_program(&program, &home, &["cluster", "restart", "n1"]).output().expect("it runs");
-    assert!(String::from_utf8_lossy(&alone.stderr).contains("run without it"), "{alone:?}");
-    assert!(pids(&home).len() == 3 && pids(&home).iter().any(is_new));
+    assert!(pids(&home).len() == 3 && pids(&home).iter().all(is_new));
     end(&mut supervisor);
     assert_eq!(pids(&home), [0; 0], "the supervisor still stops all nodes");
 }

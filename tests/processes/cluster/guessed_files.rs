@@ -92,7 +92,8 @@ fn the_valid_file_gives_no_client_more_rights_and_shows_no_variable() {
     for limit in ["    keys: [a/]", "    prefixes: []", "    prefixes: [a/", "prefixes: [a/]", "  prefixes: [a/]"] {
         let text = format!("cluster: $SECRET\nnodes: 1\nclients:\n  app:\n    role: client\n{limit}\n");
         let [_, advice, file] = answer(&home, &text);
-        assert!(advice.contains("left out") && !file.contains("app") && file.contains("$SECRET"), "{limit}: {file}");
+        assert!(advice.contains("left out") && !file.contains("app") && !file.contains("hidden"), "{limit}: {file}");
+        assert_eq!(file.contains("$SECRET"), limit.ends_with(']'), "nothing is taken from invalid YAML: {file}");
     }
 }
 

@@ -106,7 +106,7 @@ fn the_bytes_of_values_stay_as_they_are(home: &Home) {
     assert!(ran.exit == 2 && ran.stderr.contains("E0518") && ran.stderr.contains("line 2, column"), "{ran:?}");
     let unmarked: Vec<u8> = "put a b\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
     let ran = fed(home, &["submit", "-"], &unmarked);
-    assert!(ran.exit == 2 && ran.stderr.contains("E0518") && ran.stderr.contains("UTF-16"), "{ran:?}");
+    assert!(ran.exit == 2 && ran.stderr.contains("UTF-16 without a byte order mark"), "{ran:?}");
 }
 
 /// Submits the output of a scan to the same cluster, after removing the keys.

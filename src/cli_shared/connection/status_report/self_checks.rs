@@ -70,10 +70,12 @@ mod tests {
     #[test]
     fn the_summary_has_the_oldest_passes_the_members_of_another_version_and_the_repairs() {
         let at = |time: &str| Some(format!("2027-01-01T{time}Z"));
-        let mut n1 = ChecksView::default();
-        n1.memory_passed = at("11:59:55");
-        n1.comparison_passed = at("11:59:50");
-        n1.not_compared = vec!["n3".to_owned()];
+        let n1 = ChecksView {
+            memory_passed: at("11:59:55"),
+            comparison_passed: at("11:59:50"),
+            not_compared: vec!["n3".to_owned()],
+            ..ChecksView::default()
+        };
         let mut n2 = n1.clone();
         n2.memory_passed = at("11:59:41");
         n2.files_passed = at("09:00:00");

@@ -382,12 +382,14 @@ impl World {
 
     fn witness_facts(&self, at: usize) -> Option<WitnessFacts> {
         let Cluster { config, witness, .. } = &self.clusters[at];
-        let mut facts = WitnessFacts::default();
-        facts.address = config.witness().filter(|_| config.is_pair_with_witness())?.to_owned();
-        facts.version = 1;
-        facts.owner = witness.owner;
-        facts.is_alone = self.lone_voter(at).is_some();
-        facts.problem = witness.is_closed.then(|| "it is closed".to_owned());
+        let facts = WitnessFacts {
+            address: config.witness().filter(|_| config.is_pair_with_witness())?.to_owned(),
+            version: 1,
+            owner: witness.owner,
+            is_alone: self.lone_voter(at).is_some(),
+            problem: witness.is_closed.then(|| "it is closed".to_owned()),
+            ..WitnessFacts::default()
+        };
         Some(facts)
     }
 }

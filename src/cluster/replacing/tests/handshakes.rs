@@ -143,10 +143,12 @@ impl World {
         let name = format!("client-{}", self.clients.len());
         self.tell(format!("{name} gets a certificate"));
         let identity = self.production().authority.issue_client(ClientRole::Client, &name).unwrap();
-        let mut known = KnownClient::default();
-        known.name = name;
-        known.role = "client".to_owned();
-        known.issuer = signing_ca(&self.production().authority);
+        let known = KnownClient {
+            name,
+            role: "client".to_owned(),
+            issuer: signing_ca(&self.production().authority),
+            ..KnownClient::default()
+        };
         self.production().issued.push(known);
         self.clients.push(Client { identity, is_revoked: false, is_outdated: false });
     }

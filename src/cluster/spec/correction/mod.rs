@@ -51,6 +51,7 @@ pub(super) fn correct(origin: &str, text: &str, overrides: &[String], also: Chec
     refuse_brackets("", &text).ok()?;
     // To YAML, lines such as `nodes = 3` are one long string.
     if !tree::read(&text).is_ok_and(|value| text_of(&value).is_none()) {
+        correction.mistakes.push((1, "the file is not a mapping in YAML".to_owned()));
         correction.left_out.push("all of your file, which is not a mapping in YAML".to_owned());
         "{}".clone_into(&mut text);
     }

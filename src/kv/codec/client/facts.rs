@@ -5,13 +5,14 @@ use raftctl_diagnostic::advice::Advice;
 use raftctl_raft::NodeId;
 
 use super::messages::LinksMessage;
+use crate::api::previous_release;
 use crate::api::problems::{self, Problem, Severity};
 use crate::api::{
     ArchiveFacts, CheckFacts, FaultRequest, InjectedFaults, MemberHealth, OldestState, ProgramFacts, WitnessFacts,
 };
+use crate::codec::EntryError;
 use crate::codec::convert::{Convert, convert};
 use crate::codec::messages::message;
-use crate::codec::{EntryError, previous_release};
 
 message! { ProgramFacts = ProgramFactsMessage {
     is_starting: bool = 1,

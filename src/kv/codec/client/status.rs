@@ -7,11 +7,12 @@ use super::facts::{
     StandingMessage, VoterSetMessage, WitnessFactsMessage,
 };
 use super::messages::LinksMessage;
+use crate::api::previous_release;
 use crate::api::{CutLinks, MemberKind, MemberStatus, NodeState, NodeStatus};
+use crate::codec::EntryError;
 use crate::codec::convert::{Convert, convert};
 use crate::codec::entry::config::SettingsMessage;
 use crate::codec::messages::message;
-use crate::codec::{EntryError, previous_release};
 
 /// As `message!`, for a status. Its fields are in two messages, and the second is a field of the first.
 macro_rules! status {

@@ -65,8 +65,7 @@ fn an_unverified_backup_says_so_and_displaces_no_other() {
 fn the_snapshots_of_an_outvoted_node_serve_no_restore() {
     let site = Site::up(1, "");
     site.ok("raftctl cluster down");
-    let mut record = CheckRecord::default();
-    record.outvoted = true;
+    let mut record = CheckRecord { outvoted: true, ..CheckRecord::default() };
     check_record::write(&RealDisk, &site.data_file(""), &record).unwrap();
     site.prints(&format!("raftctl snapshot save a.snap --from {DATA}"), &["skipped a snapshot", "outvoted"]);
     site.ok("raftctl snapshot verify a.snap");
