@@ -109,7 +109,7 @@ fn a_program_that_prints_or_dies_costs_no_call() {
     assert_eq!(call(&home, &json!("die")), 3, "the new process has got all earlier calls");
     assert_eq!(read(&home, &json!("count")), 3);
     let logged = home.ok(&["cluster", "logs", "n1"]).stdout;
-    assert!(logged.contains("E0731 the program exited: exit status: 3, with call"), "{logged}");
+    assert!(logged.contains("E0731 [program] the program exited: exit status: 3, with call"), "{logged}");
 }
 
 /// Some languages end a line at U+2028. At the end of its input, the program has time to finish its work, and it may open
