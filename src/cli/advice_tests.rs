@@ -203,7 +203,7 @@ fn scripts_get_each_command_with_its_kind_from_a_value_and_from_the_text_of_the_
         assert_commands(&lines, advice_in(&advice.to_string()), &[(&text, kind)]);
         assert_commands(&lines, advice, &[(&text, kind)]);
     }
-    let text = "raftctl cluster ls lists them; only if it is new: raftctl cluster start\nor `raftctl cluster heal`";
+    let text = "raftctl cluster ls shows them; only if it is new: raftctl cluster start\nor `raftctl cluster heal`";
     let expected =
         [("raftctl cluster ls", Reads), ("raftctl cluster start", LastResort), ("raftctl cluster heal", Changes)];
     assert_commands(&lines, advice_in(text), &expected);

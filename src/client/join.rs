@@ -51,8 +51,6 @@ pub enum RefusedToJoin {
     Identity(#[from] IdentityError),
 }
 
-impl RefusedToJoin {}
-
 /// Sends the request to the members that the token names until one of them answers. If the answer is lost, a repeated
 /// request gets the same one. While the cluster makes the node wait, `report` gets the reason, and each other reason.
 ///
@@ -117,7 +115,7 @@ pub async fn join(
                 if waits_for.as_ref() != Some(&because) {
                     report(&because);
                 }
-                waits_for = Some(because.text.into());
+                waits_for = Some(because);
                 tokio::time::sleep(RETRY_AFTER).await;
             }
             Ok(JoinAnswer::Refused { because }) => return Err(RefusedToJoin::Refused { because }),

@@ -165,8 +165,6 @@ pub enum Refusal {
     Stopped,
 }
 
-impl Fault {}
-
 /// A broken invariant or a failed disk: the node stops (R6, R60).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

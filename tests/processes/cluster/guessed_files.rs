@@ -60,10 +60,9 @@ fn the_file_in_the_error_starts_a_cluster_with_the_guessed_names_and_ports() {
         let status = home.json(&["status", "--cluster", cluster]);
         let members = status["members"].as_array().expect("members are a list");
         assert!(members.iter().filter_map(|member| member["name"].as_str()).eq(nodes.split(' ')), "{refused}");
-        assert!(
-            members.iter().zip(&addresses).all(|(member, (_, address))| member["address"] == *address),
-            "{refused}"
-        );
+        // Nothing is taken from a file that is not valid YAML.
+        let addresses = if refused.contains("all of your file") { &[] } else { &addresses[..] };
+        assert!(members.iter().zip(addresses).all(|(member, (_, address))| member["address"] == *address), "{refused}");
     }
 }
 
