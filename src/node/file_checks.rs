@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::Advice;
 use raftctl_kv::api::NodeStatus;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_observe::{Level, Log};
@@ -108,7 +109,7 @@ impl FileChecks {
             core.config().voters.iter().any(|voter| *voter != core.id()) && !doubts_state(&status.problems);
         let checks = status.checks.get_or_insert_default();
         checks.files_passed_ms = report.schedule.passed_ms;
-        let mut add = |code: Code, what: &str, fix: String| {
+        let mut add = |code: Code, what: &str, fix: Advice| {
             status.problems.push(Problem::new(code, Severity::Warning, Some(name), format!("{name} {what}"), fix));
         };
         if let Some(problem) = &report.problem {
@@ -120,7 +121,7 @@ impl FileChecks {
             add(Code::FileDamaged, &problem.what, remedy.advice(name));
         }
         if let Some(damage) = report.schedule.recent_repair(wall_ms()) {
-            let fix = "check its disk and its memory; this warning ends a day after the repair".to_owned();
+            let fix = "check its disk and its memory; this warning ends a day after the repair".into();
             let count = report.schedule.recent_attempts(wall_ms());
             let repeats =
                 if count > 1 { format!("; it has tried {count} repairs within a day") } else { String::new() };

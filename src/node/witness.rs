@@ -6,6 +6,7 @@ use core::time::Duration;
 use std::time::Instant;
 
 use raftctl_diagnostic::Code;
+use raftctl_diagnostic::advice::Advice;
 use raftctl_kv::api::WitnessFacts;
 use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_kv::codec::contacts::WitnessReport;
@@ -89,7 +90,7 @@ pub struct Done {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct WitnessProblem {
     because: String,
-    fix: String,
+    fix: Advice,
     /// Acknowledged writes may be lost.
     is_error: bool,
 }
@@ -167,11 +168,11 @@ impl WitnessLink {
         let called = name.unwrap_or("a node");
         let (message, fix) = match &self.problem {
             Some(WitnessProblem { because, fix, .. }) => {
-                (format!("{called} could not continue alone: {because}"), fix.as_str())
+                (format!("{called} could not continue alone: {because}"), fix.clone())
             }
             None if self.is_here && has_peer_elsewhere => (
                 format!("the witness is on the machine of {called}, so the other node could not continue without it"),
-                "give the cluster a witness on a third machine",
+                "give the cluster a witness on a third machine".into(),
             ),
             None => return None,
         };
@@ -225,7 +226,7 @@ impl WitnessLink {
             Ok(address) => self.store_at(address).map_err(|error| WitnessProblem::from(&error)),
             // A member with a newer program has set it.
             Err(error) => {
-                let fix = "upgrade raftctl on its machine".to_owned();
+                let fix = "upgrade raftctl on its machine".into();
                 Err(WitnessProblem { because: error.to_string(), fix, is_error: false })
             }
         };
@@ -279,7 +280,7 @@ impl From<&WitnessError> for WitnessProblem {
             error.cause,
             Cause::Defect(WitnessDefect::EntryMissing(_) | WitnessDefect::EntriesLost | WitnessDefect::Closed)
         );
-        WitnessProblem { because: error.to_string(), fix: error.fix().to_string(), is_error }
+        WitnessProblem { because: error.to_string(), fix: error.fix(), is_error }
     }
 }
 

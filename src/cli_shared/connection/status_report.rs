@@ -190,13 +190,15 @@ fn advise_local_replacement(context: &Context, report: &mut ClusterView, cluster
     let lost =
         report.members.iter().filter(|member| member.checks.as_ref().is_some_and(|checks| checks.needs_replacement));
     for member in lost {
-        let is_meant =
-            |problem: &&mut Problem| problem.code == Code::StateDamaged && problem.node.as_ref() == Some(&member.name);
-        if let Some((problem, command)) =
-            report.problems.iter_mut().find(is_meant).zip(command_to_replace(cluster, &member.name))
-        {
-            let fix = ("test the memory of its machine, then replace the node: ", command);
-            problem.fix = context.printer.lines().wording().complete(fix.into());
+        // While the state is in doubt, a damaged file does not ask for a replacement.
+        let causes = [(Code::StateDamaged, "test the memory of its machine"), (Code::FileDamaged, "check its disk")];
+        let found = causes.into_iter().find_map(|(code, first_step)| {
+            let is_meant = |problem: &Problem| problem.code == code && problem.node.as_ref() == Some(&member.name);
+            Some((report.problems.iter().position(is_meant)?, first_step))
+        });
+        if let Some(((position, first_step), command)) = found.zip(command_to_replace(cluster, &member.name)) {
+            let fix = (first_step, ", then replace the node: ", command);
+            report.problems[position].fix = context.printer.lines().wording().complete(fix.into());
         }
     }
 }

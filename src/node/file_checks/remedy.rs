@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use raftctl_diagnostic::Code;
-use raftctl_diagnostic::advice::raftctl;
+use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_storage::file_check::rules::Obstacle;
 use raftctl_storage::layout::{self, files};
 
@@ -31,26 +31,26 @@ impl Remedy {
         }
     }
 
-    pub(super) fn advice(self, node: &str) -> String {
+    pub(super) fn advice(self, node: &str) -> Advice {
         let explain = raftctl("explain").with(Code::FileDamaged.as_str());
         let rotate = raftctl("cert rotate").with(node);
         match self {
             Remedy::SaveBackup => {
-                format!("save a backup before you stop this node, because it may not start again; then see: {explain}")
+                ("save a backup before you stop this node, because it may not start again; then see: ", explain).into()
             }
             Remedy::RenewIdentity { is_key_external: false } => {
-                format!("leave the node running, and renew its identity: {rotate}")
+                ("leave the node running, and renew its identity: ", rotate).into()
             }
             Remedy::RenewIdentity { is_key_external: true } => {
                 let sign = raftctl("cert sign").with("--ca DIR --wait");
-                format!("leave the node running, and sign its request for a new identity: {sign}")
+                ("leave the node running, and sign its request for a new identity: ", sign).into()
             }
             Remedy::CorrectSettings => {
-                format!("leave the node running, and correct its node.yaml; if you cannot: {explain}")
+                ("leave the node running, and correct its node.yaml; if you cannot: ", explain).into()
             }
             Remedy::ReplaceNode => {
-                let up = raftctl("cluster up").with("FILE");
-                format!("check its disk, then replace the node: {up}; without a cluster file: {explain}")
+                let up = raftctl("cluster up").with_cluster_file();
+                ("check its disk, then replace the node: ", up, "; without a cluster file: ", explain).into()
             }
         }
     }

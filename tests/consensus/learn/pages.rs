@@ -241,10 +241,9 @@ fn page(one: &Shipped, lessons: &[Shipped], script: &str) -> String {
     add_exercises(lesson, &mut page);
     let next = lessons.get(*number).map(|next| format!("Next: [{}]({}.md)", next.lesson.title, next.name));
     let next = next.unwrap_or_else(|| {
-        "Next: [riddles, and the code that you have seen at work](../../../../docs/learn/README.md#afterwards)"
-            .to_owned()
+        "Next: [riddles, and the code that you have seen at work](../../../docs/learn/README.md#afterwards)".to_owned()
     });
-    page + &format!("\n{next} · [all lessons](../../../../docs/learn/README.md)\n")
+    page + &format!("\n{next} · [all lessons](../../../docs/learn/README.md)\n")
 }
 
 fn add_step(step: &Step, scenes: &[Scene], shown: &mut usize, page: &mut String) {
@@ -325,7 +324,7 @@ fn add_places(lesson: &Lesson, page: &mut String) {
     page.push_str("\n## Where it stands\n\n| | |\n| --- | --- |\n");
     let _ = writeln!(page, "| to remember | {} |", lesson.remember.as_deref().unwrap_or_default().trim());
     let _ = writeln!(page, "| in the paper | {} |", lesson.paper.as_deref().unwrap_or_default());
-    let _ = writeln!(page, "| in the code | `{function}` in [{file}](../../../../{file}) |");
+    let _ = writeln!(page, "| in the code | `{function}` in [{file}](../../../{file}) |");
 }
 
 fn add_exercises(lesson: &Lesson, page: &mut String) {
