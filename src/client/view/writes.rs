@@ -22,9 +22,9 @@ impl ClusterView {
         let is_full =
             |voter: &Voter| voter.standing == MemberHealth::DiskFull && Some(&voter.name) == self.leader.as_ref();
         let fix: Advice = if let Some(refused) = refused {
-            refused.fix.to_string().as_str().into()
+            refused.fix.clone()
         } else if let Some(fix) = &judgement.fix {
-            fix.to_string().as_str().into()
+            fix.clone()
         } else if judgement.voters.len() == 1 && judgement.voters.iter().any(is_full) {
             "free up space on its disk".into()
         } else if judgement.voters.iter().any(is_full) {

@@ -168,7 +168,7 @@ impl Expiry {
             ExpiryKind::External => "get a new one from your company's CA, and restart the program that uses it".into(),
             ExpiryKind::Client | ExpiryKind::Unknown => raftctl("explain").with(self.kind.code()).into(),
         };
-        Expiry { fix: advice.to_string().into(), ..self }
+        Expiry { fix: advice, ..self }
     }
 
     fn description(&self) -> String {
