@@ -6,7 +6,6 @@ use raftctl_client::{ClientError, SettingsInForce};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::WitnessFacts;
-use raftctl_kv::api::previous_release::advice_in;
 use raftctl_raft::{ENTRY_VERSION_OF_DECLARATIONS, LogId, Settings};
 use raftctl_transport::identity::DeclarationChange;
 use raftctl_witness::CHECK_PAUSE_MIN;
@@ -128,20 +127,9 @@ impl Admin<'_> {
     fn witness_failure(&self, error: &ClientError) -> Failure {
         match error {
             ClientError::Invalid { because } => {
-                // A refusal travels as text, as in 0.6.0. Its commands need this cluster, so they move to the advice.
-                let parts = because.text.split_once("; ").map(|(cause, steps)| (cause, advice_in(steps)));
-                let (cause, steps) = match parts.filter(|(_, steps)| steps.lines().next().is_some()) {
-                    Some((cause, steps)) => (
-                        cause,
-                        Advice::from((
-                            steps, "
-",
-                        )),
-                    ),
-                    None => (because.text.as_str(), Advice::default()),
-                };
+                let steps = because.advice.as_deref().map_or_else(Advice::default, |steps| (steps, "\n").into());
                 let explain = raftctl("explain").with(Code::WitnessUnusable);
-                Failure::new(Code::WitnessUnusable, "the cluster cannot use this witness").cause(cause).fix((
+                Failure::new(Code::WitnessUnusable, "the cluster cannot use this witness").cause(&because.text).fix((
                     steps,
                     "see the requirements for a witness: ",
                     explain,

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_kv::api::previous_release::advice_in;
+use raftctl_kv::api::previous_release::SentAdvice;
 use raftctl_system::process::start_of;
 use raftctl_transport::identity::Handover;
 use serde::de::DeserializeOwned;
@@ -44,8 +44,8 @@ pub struct Waiting {
     #[serde(default)]
     pub handovers: Vec<Handover>,
     /// The next step, if the reason has one.
-    #[serde(default)]
-    pub fix: Option<String>,
+    #[serde(flatten)]
+    pub fix: SentAdvice,
 }
 
 /// A member that runs while peers are in another cluster.
@@ -114,15 +114,17 @@ impl Waiting {
     }
 
     pub fn failure(&self) -> Failure {
+        let fix = self.fix.clone().into_advice();
         if self.is_damaged {
             let what =
                 format!("{} cannot start with its data, so the state of {} is unknown here", self.name, self.cluster);
-            let fix = self.fix.as_deref().map_or_else(damage_fix, advice_in);
-            return Failure::new(Code::WaitsForPeers, what).cause(self.reason.clone()).fix(fix);
+            return Failure::new(Code::WaitsForPeers, what)
+                .cause(self.reason.clone())
+                .fix(fix.unwrap_or_else(damage_fix));
         }
         Failure::new(Code::WaitsForPeers, format!("{} of {} has no data, and waits", self.name, self.cluster))
             .cause(self.reason.clone())
-            .fix(self.fix.as_deref().map_or_else(|| raftctl("explain").with(Code::WaitsForPeers).into(), advice_in))
+            .fix(fix.unwrap_or_else(|| raftctl("explain").with(Code::WaitsForPeers).into()))
     }
 }
 
@@ -141,7 +143,7 @@ mod tests {
             asked_ms: 0,
             is_damaged: true,
             handovers: Vec::new(),
-            fix: Some("keep all data directories".to_owned()),
+            fix: SentAdvice::new(Some("keep all data directories".into())),
         };
         assert_eq!(waiting.failure().fix_text(), "keep all data directories");
     }

@@ -36,6 +36,9 @@ pub enum Circumstance {
 }
 
 impl Failure {
+    /// Begins the line with the cause. A process finds that line in the output of another one.
+    pub const CAUSE_LABEL: &str = "  cause: ";
+
     /// A failure with the usual exit code of its code.
     pub fn new(code: Code, what: impl Into<String>) -> Failure {
         let exit = code.exit();

@@ -8,7 +8,7 @@ use core::future::Future;
 use core::time::Duration;
 
 use raftctl_client::{Client, ClientError, ClientOptions, Endpoint};
-use raftctl_kv::api::{AdministrationAnswer, Answer, ClientId, Refused, Response};
+use raftctl_kv::api::{AdministrationAnswer, Answer, ClientId, Explanation, Refused, Response};
 use raftctl_raft::{Change, NodeId, Time, WitnessId, WitnessState};
 use raftctl_replica::{ChangeOutcome, ChangeTicket};
 use raftctl_witness::{ANSWER_TIME_MAX, WitnessAddress, WitnessError, WitnessStore};
@@ -246,7 +246,7 @@ impl EventLoop {
         let id = if core.config().allows_witness_id() { WitnessId::drawn(rand::random()) } else { WitnessId::NONE };
         let first = core.first_witness_state(id);
         let failed = |error: WitnessError| Refused::Invalid {
-            because: format!("{error}; the cluster has no witness now; {}", error.fix()).into(),
+            because: Explanation::with_advice(format!("{error}; the cluster has no witness now"), error.fix()),
         };
         self.new_witness
             .begin(wanted, async move { store.create(first).await.map(|()| Step::Created(id)).map_err(failed) });
@@ -254,5 +254,5 @@ impl EventLoop {
 }
 
 fn refusal(error: WitnessError) -> Refused {
-    Refused::Invalid { because: format!("{error}; {}", error.fix()).into() }
+    Refused::Invalid { because: Explanation::with_advice(error.to_string(), error.fix()) }
 }

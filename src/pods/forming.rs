@@ -11,6 +11,7 @@ use raftctl_cluster::waiting::{Waiting, conflict_fix};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_formation::{Decision, Formation, Presence};
+use raftctl_kv::api::previous_release::SentAdvice;
 use raftctl_kv::codec::token::Token;
 use raftctl_recovery::replacer::Verdict;
 use raftctl_storage::layout;
@@ -121,7 +122,7 @@ fn get_data(pod: &Pod, idle: &IdlePresence, may_create: bool, source: &dyn DataS
             }
         };
         let text = describe_wait(group, &reason);
-        note.fix = reason.fix.is_some().then(|| reason.fix_text());
+        note.fix = reason.fix.clone();
         note.write(&text, has_other_cluster, asked_ms);
         reminder.report(source, &text, reason);
         std::thread::sleep((began.elapsed() / 10).clamp(PAUSE.0, PAUSE.1));
@@ -196,7 +197,7 @@ pub struct WaitingNote<'a> {
     has_warned: bool,
     is_damaged: bool,
     handovers: Vec<Handover>,
-    fix: Option<String>,
+    fix: Option<Advice>,
 }
 
 impl<'a> WaitingNote<'a> {
@@ -209,7 +210,7 @@ impl<'a> WaitingNote<'a> {
 
     /// The note of a node that cannot start with its data.
     pub fn of_damage(pod: &'a Pod, failure: &Failure) -> WaitingNote<'a> {
-        let fix = failure.fix.is_some().then(|| failure.fix_text());
+        let fix = failure.fix.clone();
         let mut note = WaitingNote { pod, file: None, has_warned: false, is_damaged: true, handovers: Vec::new(), fix };
         note.write(failure.cause.as_deref().unwrap_or(&failure.what), false, 0);
         note
@@ -226,7 +227,7 @@ impl<'a> WaitingNote<'a> {
             asked_ms,
             is_damaged: self.is_damaged,
             handovers: self.handovers.clone(),
-            fix: self.fix.clone(),
+            fix: SentAdvice::new(self.fix.clone()),
         };
         let written = self.pod.home.clone().and_then(|home| waiting.note(&home, &mut self.file));
         if let Err(failure) = written

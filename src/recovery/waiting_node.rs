@@ -96,7 +96,7 @@ mod tests {
                 asked_ms,
                 is_damaged: false,
                 handovers: Vec::new(),
-                fix: None,
+                fix: Default::default(),
             };
             let mut note = None;
             waiting.note(home.path(), &mut note).unwrap();

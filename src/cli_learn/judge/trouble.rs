@@ -94,8 +94,8 @@ fn cannot_run(arguments: &Args, cause: &str, exit: Exit) -> Failure {
 
 /// Why the program could not be started. Another process of raftctl starts it, and prints the reason on stderr.
 fn not_started(last_lines: &[String]) -> Option<&str> {
-    let is_ours = last_lines.iter().any(|line| line.contains("[E0220]"));
-    last_lines.iter().filter(|_| is_ours).find_map(|line| line.trim_start().strip_prefix("cause: "))
+    let is_ours = last_lines.iter().any(|line| line.contains(Code::CannotRun.as_str()));
+    last_lines.iter().filter(|_| is_ours).find_map(|line| line.strip_prefix(Failure::CAUSE_LABEL))
 }
 
 fn shown(line: &str) -> String {

@@ -13,7 +13,7 @@ pub fn to_text(failure: &Failure) -> String {
     let red = bold.fg_color(Some(anstyle::AnsiColor::Red.into()));
     let mut text = format!("{red}error[{}]{red:#}: {bold}{}{bold:#}\n", failure.code, indented(&failure.what));
     if let Some(cause) = &failure.cause {
-        let _ = writeln!(text, "  cause: {}", indented(cause));
+        let _ = writeln!(text, "{}{}", Failure::CAUSE_LABEL, indented(cause));
     }
     if let Some(fix) = &failure.fix {
         let _ = writeln!(text, "  try:   {}", indented(&fix.to_string()));

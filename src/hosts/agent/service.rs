@@ -209,7 +209,7 @@ pub(super) fn start(record: &HostRecord, bound: &[String]) -> Result<(), Failure
         let journal = output_of(Command::new("journalctl").args(["-o", "cat", "-q", &since, "-u", &record.unit]), &[]);
         let journal = journal.unwrap_or_default();
         // The node's own advice is for a user of this host.
-        let own = journal.lines().filter(|line| line.starts_with("error[") || line.starts_with("  cause:"));
+        let own = journal.lines().filter(|line| line.starts_with("error[") || line.starts_with(Failure::CAUSE_LABEL));
         let mut lines: Vec<&str> = own.map(str::trim).take(2).collect();
         if lines.is_empty() {
             lines = journal.lines().skip(journal.lines().count().saturating_sub(JOURNAL_LINES)).collect();

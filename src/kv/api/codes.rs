@@ -5,7 +5,7 @@ use core::fmt::Display;
 
 use raftctl_diagnostic::Code;
 
-use super::{Answer, ChangeProblem, Reason, Refused};
+use super::{Answer, ChangeProblem, Explanation, Reason, Refused};
 use crate::state_machine::Outcome;
 
 impl Answer {
@@ -26,12 +26,12 @@ impl Answer {
 }
 
 impl Refused {
-    pub const fn reason(&self) -> Option<Reason> {
+    pub const fn explanation(&self) -> Option<&Explanation> {
         match self {
             Refused::Unavailable { because }
             | Refused::Invalid { because }
             | Refused::Denied { because }
-            | Refused::Unchanged { because, .. } => because.reason,
+            | Refused::Unchanged { because, .. } => Some(because),
             _ => None,
         }
     }
@@ -50,7 +50,9 @@ impl Refused {
     /// The code with which a client's command ends when it does not try again.
     pub const fn code(&self) -> &'static str {
         match self {
-            _ if matches!(self.reason(), Some(Reason::Memory)) => Code::MemoryFull.as_str(),
+            _ if matches!(self.explanation(), Some(Explanation { reason: Some(Reason::Memory), .. })) => {
+                Code::MemoryFull.as_str()
+            }
             Refused::NotLeader { .. } | Refused::Busy | Refused::Unavailable { .. } => Code::NoEffect.as_str(),
             Refused::Unknown | Refused::Discarded => Code::OutcomeUnknown.as_str(),
             Refused::Denied { .. } => Code::PermissionDenied.as_str(),

@@ -35,7 +35,7 @@ pub fn closing_text(because: &Explanation) -> String {
 
 /// The reverse of `closing_text`.
 pub fn explanation_of_close(text: String) -> Explanation {
-    Explanation { reason: text.contains(UNDECLARED).then_some(Reason::Undeclared), text }
+    Explanation { reason: text.contains(UNDECLARED).then_some(Reason::Undeclared), ..text.into() }
 }
 
 /// The finding of `doctor` about a node that does not answer.
@@ -80,7 +80,7 @@ pub mod sent_advice {
     }
 }
 
-/// Finds the commands in advice that is only text, because 0.6.0 has sent it or a file has stored it.
+/// Finds the commands in advice that is only text, because 0.6.0 has sent it.
 pub fn advice_in(text: &str) -> Advice {
     // It approves a loss of writes.
     if let Some(start) = text.find("kubectl annotate ") {
@@ -139,7 +139,7 @@ mod tests {
     #[test]
     fn the_reason_for_a_close_arrives_whatever_its_text() {
         for reason in [None, Some(Reason::Undeclared)] {
-            let because = Explanation { text: "reworded".to_owned(), reason };
+            let because = Explanation { reason, .."reworded".into() };
             assert_eq!(explanation_of_close(closing_text(&because)).reason, reason);
         }
     }

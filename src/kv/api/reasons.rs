@@ -4,6 +4,8 @@ use core::error::Error;
 use core::fmt;
 use std::io;
 
+use raftctl_diagnostic::advice::Advice;
+
 /// The numbers are part of the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason {
@@ -32,7 +34,7 @@ pub enum Reason {
 
 impl Reason {
     pub fn because(self, text: impl Into<String>) -> Explanation {
-        Explanation { text: text.into(), reason: Some(self) }
+        Explanation { reason: Some(self), ..text.into().into() }
     }
 
     /// The reason of the `Explanation` that has caused an error.
@@ -63,9 +65,15 @@ pub struct Explanation {
     pub text: String,
     /// None if the kind of the refusal says all that a program can act on.
     pub reason: Option<Reason>,
+    /// The next step, if only the node knows it.
+    pub advice: Option<Box<Advice>>,
 }
 
 impl Explanation {
+    pub fn with_advice(text: String, advice: Advice) -> Explanation {
+        Explanation { advice: Some(Box::new(advice)), ..text.into() }
+    }
+
     pub fn is(&self, reason: Reason) -> bool {
         self.reason == Some(reason)
     }
@@ -78,13 +86,13 @@ impl Explanation {
     /// The same reason, with words before its text.
     #[must_use]
     pub fn after(&self, words: &str) -> Explanation {
-        Explanation { text: format!("{words}{}", self.text), reason: self.reason }
+        Explanation { text: format!("{words}{}", self.text), ..self.clone() }
     }
 }
 
 impl From<String> for Explanation {
     fn from(text: String) -> Explanation {
-        Explanation { text, reason: None }
+        Explanation { text, reason: None, advice: None }
     }
 }
 
@@ -96,7 +104,8 @@ impl From<&str> for Explanation {
 
 impl fmt::Display for Explanation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
+        f.write_str(&self.text)?;
+        self.advice.iter().try_for_each(|advice| write!(f, "; {advice}"))
     }
 }
 

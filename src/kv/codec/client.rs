@@ -26,7 +26,9 @@ pub use query::{Question, decode_page, decode_query, encode_page, encode_query};
 use super::EntryError;
 use super::convert::Convert;
 use super::frame::{FRAME_LENGTH_BYTES, FrameError, append_frame};
-use crate::api::{Answer, KEY_SIZE_MAX, Reason, Refused, Request, RequestBody, Response};
+use raftctl_diagnostic::advice::Advice;
+
+use crate::api::{Answer, Explanation, KEY_SIZE_MAX, Reason, Refused, Request, RequestBody, Response};
 
 /// Bit in the ids of the status requests by which a client follows the leader and the members. Before a node ends, it
 /// sends each such client one more status with this bit, without a request.
@@ -163,8 +165,15 @@ pub fn encode_request(Request { id, ask }: Request, out: &mut BytesMut) {
 
 /// Appends one response frame.
 pub fn encode_response(Response { id, answer }: Response, out: &mut BytesMut) {
-    let reason = if let Answer::Refused(refused) = &answer { refused.reason() } else { None };
-    put_message(id, &ResponseMessage { answer: Some(answer.to_message()), reason: Reason::number(reason) }, out);
+    let mut message = ResponseMessage::default();
+    if let Answer::Refused(refused) = &answer
+        && let Some(Explanation { reason, advice, .. }) = refused.explanation()
+    {
+        message.reason = Reason::number(*reason);
+        message.advice.extend(advice.iter().map(|advice| serde_json::json!(advice.0).to_string()));
+    }
+    message.answer = Some(answer.to_message());
+    put_message(id, &message, out);
 }
 
 /// Takes the next response from the front of `buffer`; none until all of it has arrived.
@@ -202,6 +211,10 @@ fn decode_answer(body: Bytes) -> Result<Answer, String> {
     )) = &mut answer
     {
         because.reason = Reason::of_number(message.reason);
+        if let Ok(advice) = serde_json::from_str(&message.advice).map(Advice) {
+            because.text = because.text.trim_end_matches(&format!("; {advice}")).to_owned();
+            because.advice = Some(Box::new(advice));
+        }
     }
     answer.map_err(|error| unreadable("response", &error))
 }
@@ -441,6 +454,17 @@ mod tests {
         ];
         let later = later.into_iter().map(|ask| Request { id: 99, ask });
         requests().into_iter().chain(later)
+    }
+
+    #[test]
+    fn the_advice_of_a_refusal_travels_as_values_and_ends_its_text() {
+        let advice = Advice::from(("fence it; ", raftctl_diagnostic::advice::raftctl("recover fence").with("/a")));
+        let answer = Answer::Refused(Refused::Invalid { because: Explanation::with_advice("a; b".to_owned(), advice) });
+        let mut frame = BytesMut::new();
+        encode_response(Response { id: 1, answer: answer.clone() }, &mut frame);
+        let text = b"a; b; fence it; raftctl recover fence /a";
+        assert!(frame.windows(text.len()).any(|part| part == text), "0.6.0 shows only the text");
+        assert_eq!(split_response(&mut frame).unwrap().unwrap().answer, answer);
     }
 
     #[test]

@@ -51,7 +51,7 @@ impl SnapshotJob {
                 let taken = files.take(&meta, &settings, &machine);
                 let taken = taken.map(|meta| TakenSnapshot { meta, etcd_revisions: machine.named_etcd_revisions() });
                 Input::SnapshotTaken(
-                    taken.map_err(|error| Explanation { reason: Reason::of_error(&error), text: failed(error) }),
+                    taken.map_err(|error| Explanation { reason: Reason::of_error(&error), ..failed(error).into() }),
                 )
             }
             SnapshotJob::Fetch { id, snapshot, offset, length } => {

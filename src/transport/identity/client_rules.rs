@@ -86,7 +86,7 @@ impl ClientRefusal {
     pub fn closing_text(&self) -> String {
         use ClientRefusal::{OlderThanRemoval, Removed, Undeclared};
         let reason = matches!(self, Removed(_) | OlderThanRemoval(_) | Undeclared(_)).then_some(Reason::Undeclared);
-        previous_release::closing_text(&Explanation { text: self.to_string(), reason })
+        previous_release::closing_text(&Explanation { reason, ..self.to_string().into() })
     }
 }
 

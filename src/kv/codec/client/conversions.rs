@@ -173,10 +173,10 @@ convert! { Rejection = RejectedMessage {
     (Rejection::ResultTooLarge { limit_bytes }) = (RejectedMessage { code: 4, size_bytes: 0, limit_bytes }),
 } }
 
-/// The reason has a field of its own in the outer message.
+/// The outer message has fields for the reason and the advice. 0.6.0 finds the advice only at the end of the text.
 impl Convert<String> for Explanation {
     fn to_message(self) -> String {
-        self.text
+        self.to_string()
     }
 
     fn from_message(text: String) -> Result<Explanation, EntryError> {

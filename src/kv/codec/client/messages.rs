@@ -141,6 +141,8 @@ message! { ResponseMessage {
     answer: (oneof(AnswerMessage), tags(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15)) Option<AnswerMessage>,
     /// The `Reason` of a refusal; zero for none.
     reason: uint32 = 40,
+    /// The parts of the advice in a refusal, as JSON; empty for none.
+    advice: string = 41,
 } }
 
 one_of! { AnswerMessage {
