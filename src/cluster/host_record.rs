@@ -281,10 +281,10 @@ pub fn is_compatible(version: &str) -> bool {
 /// The refusal of a change from or to a version that does not work with this one.
 pub fn incompatible(version: &str) -> Failure {
     let (own, previous) = (env!("CARGO_PKG_VERSION"), previous_release::VERSION);
-    Failure::new(Code::UpgradeRefused, format!("raftctl {version} does not work with {own}, so no node was restarted"))
+    Failure::new(Code::UpgradeRefused, format!("raftctl {version} does not work with {own}, so no node was changed"))
         .cause("only consecutive versions work together")
         .fix(format!(
-            "go one version at a time: run the same command with raftctl {previous}, and for an upgrade then with {own}"
+            "go one version at a time: run the same command with raftctl {previous}, and upgrade to {own} afterwards"
         ))
 }
 

@@ -39,8 +39,7 @@ pub struct Takeover {
     handover: Option<Handover>,
     /// None for a successor.
     copy: Option<CopyReason>,
-    /// None if it comes from a command of 0.4.0, or if an empty cluster replaces nothing.
-    #[serde(default)]
+    /// None if an empty cluster replaces nothing.
     succession: Option<Succession>,
     /// As in `Origin`. Only a successor uses them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

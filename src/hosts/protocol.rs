@@ -68,11 +68,7 @@ pub type Frame = (Kind, Vec<u8>);
 pub enum Request {
     /// Keeps other commands from changing the host until the agent ends. `holder` describes this command to them.
     /// `Locked`.
-    Lock {
-        session: u64,
-        #[serde(default)]
-        holder: String,
-    },
+    Lock { session: u64, holder: String },
     /// The description of the command that has the lock; empty if it has given none. `String`.
     LockHolder,
     /// `data_dir`: the directory in the cluster file. `HostState`.
@@ -115,13 +111,7 @@ pub enum Request {
     Save(HostRecord),
     /// `Save`, then starts the node. With `restart` or `config`, a running node is stopped first. `peers` are saved with
     /// `config`.
-    Start {
-        record: HostRecord,
-        config: Option<Box<NodeConfig>>,
-        restart: bool,
-        #[serde(default)]
-        peers: BTreeMap<String, String>,
-    },
+    Start { record: HostRecord, config: Option<Box<NodeConfig>>, restart: bool, peers: BTreeMap<String, String> },
     /// Answered with the running services that depend on the node.
     Stop(HostRecord),
     /// Stops the node, and removes its service and its record. With `purge`, also its data.
@@ -198,78 +188,59 @@ pub struct HostState {
     /// The host's clock, in seconds since 1970.
     pub time_s: i64,
     /// Tells this host from its clones, and is the same under each of its names.
-    #[serde(default)]
     pub boot: String,
     /// The record. For a node that a user has set up, it is made from what is there.
     pub record: Option<HostRecord>,
     pub is_saved: bool,
     pub node: Option<NodeState>,
     /// Whether the node runs, but its service does not, as if a user has started it in a terminal.
-    #[serde(default)]
     pub is_outside_service: bool,
     /// The directory in which a record or a unit expects a node, if it has none.
     pub missing: Option<PathBuf>,
     /// Why the file of the node there cannot be read.
     pub damage: Option<String>,
     /// The damage that keeps its node from starting, although that file can be read.
-    #[serde(default)]
     pub damaged_data: Option<String>,
     /// The entry that has crashed its node, unless that has applied it since.
-    #[serde(default)]
     pub fatal_entry: Option<raftctl_storage::layout::FatalEntry>,
     /// What its node lacked when it was killed, unless that runs again.
-    #[serde(default)]
     pub memory_need: Option<raftctl_storage::layout::MemoryNeed>,
     /// What the node has outside of its directory, through links. A purge does not follow them.
-    #[serde(default)]
     pub linked: Vec<PathBuf>,
     /// The target of the node's directory, if that is a link. A purge deletes it.
-    #[serde(default)]
     pub target: Option<PathBuf>,
     /// Whether the node's directory is on a file system in memory.
-    #[serde(default)]
     pub is_in_memory: bool,
     /// The names in the node's directory that raftctl has not created.
-    #[serde(default)]
     pub others: Vec<String>,
     /// The files of this cluster in the state directory of the node's owner that a purge leaves, such as a CA key.
-    #[serde(default)]
     pub kept: Vec<PathBuf>,
     /// The admin identity in that directory, which a purge deletes.
-    #[serde(default)]
     pub admin: Option<PathBuf>,
     /// The file of the user that a takeover replaces with the link to the agent.
-    #[serde(default)]
     pub replaced_command: Option<PathBuf>,
     /// A directory for the files of its node that is on a read-only file system.
     pub read_only: Option<PathBuf>,
     /// The user who runs a node that is to be taken over.
     pub owner: Option<String>,
     /// The settings of a unit that is to be taken over, beyond those of a generated one.
-    #[serde(default)]
     pub unchecked: Vec<String>,
     /// The options of a node that is to be taken over that its new command lacks.
-    #[serde(default)]
     pub dropped: Vec<String>,
     /// The units that need the node's unit, or are started with it.
-    #[serde(default)]
     pub dependents: Vec<String>,
     /// The directories of former members in other places. A purge does not delete them.
-    #[serde(default)]
     pub left: Vec<PathBuf>,
     /// The renamed directories of former members.
     pub set_aside: Vec<PathBuf>,
     /// The directories of running nodes with this cluster's name that root does not vouch for.
-    #[serde(default)]
     pub ignored: BTreeSet<PathBuf>,
     /// Always true. Without it, the commands of 0.6.0 would not trust the report.
-    #[serde(default)]
     pub has_trust_rule: bool,
     /// False from an agent of 0.6.0 or earlier, which gives the nodes of all clusters the same user.
     #[serde(default)]
     pub separates_users: bool,
     /// The addresses that the host has now, including those of loopback; empty if they are unknown.
-    #[serde(default)]
     pub addresses: Vec<IpAddr>,
 }
 
@@ -284,12 +255,10 @@ pub struct NodeState {
     pub is_installed: bool,
     pub process: Option<Process>,
     /// Whether that process may not listen at ports below 1024.
-    #[serde(default)]
     pub is_unprivileged: bool,
     /// The time at which its CA was created, if it has the key.
     pub ca_made_s: Option<i64>,
-    /// Those of its copies of the backup's secrets. An older agent reports none.
-    #[serde(default)]
+    /// Those of its copies of the backup's secrets. An agent of 0.6.0 reports none.
     pub secrets: Option<Fingerprints>,
 }
 
@@ -308,7 +277,6 @@ pub struct NewNode {
     pub config: NodeConfig,
     pub origin: Origin,
     /// For `Origin::Backup`.
-    #[serde(default)]
     pub takeover: Takeover,
 }
 

@@ -56,7 +56,6 @@ pub struct SavedHost {
     /// The advertised address of the node; none before it has joined.
     pub address: Option<String>,
     /// The address at which the host itself reaches the node.
-    #[serde(default)]
     pub local: Option<String>,
 }
 

@@ -24,8 +24,7 @@ pub const LINEAGE_MAX: usize = 32;
 pub struct Lineage {
     /// The entry of a committed configuration that registers the first of `ids`; zero while none is known.
     pub known_at: Index,
-    /// Storage ids of the starts, oldest first; the last one is that of the running start. Empty for a node of an
-    /// earlier version, which does not send them.
+    /// Storage ids of the starts, oldest first; the last one is that of the running start.
     pub ids: Vec<StorageId>,
 }
 

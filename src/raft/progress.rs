@@ -124,7 +124,7 @@ impl OutgoingSnapshot {
     /// Number of chunks that may be in flight. It begins at one, because the first answer says how much the peer has
     /// already, and grows with each timely answer.
     ///
-    /// A peer of version 0.2 drops the chunks that arrive while it stores one. So after each loss, the window stays at
+    /// A peer may drop the chunks that arrive while it stores one. So after each loss, the window stays at
     /// one for eight times as long.
     pub(super) fn window(&self) -> u32 {
         self.timely_answers.saturating_sub(8_u32.saturating_pow(self.losses) - 1).saturating_add(1)

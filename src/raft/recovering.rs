@@ -28,7 +28,7 @@ use super::rules::Rule;
 use super::types::{Index, LogId, NodeId, Time};
 
 /// Incarnation in a notice: an `EntriesLostReply` without an `EntriesLost`, with which a leader tells a node that it
-/// has lost entries. Nodes of version 0.1 ignore it.
+/// has lost entries.
 const INCARNATION_OF_NOTICE: u64 = 0;
 const INCARNATION_MIN: u64 = INCARNATION_OF_NOTICE + 1;
 

@@ -179,7 +179,7 @@ impl Restore<'_> {
             present.elapsed_ms = self.elapsed_ms(client, &status).await;
         }
         let plan = plan(former, &self.keys, &present, self.exact);
-        let bytes_max = settings(client, timeout).await.max_value_size;
+        let bytes_max = settings(client, timeout).await?.max_value_size;
         let mut written = plan.iter().filter(|key| matches!(key.action, Action::Put(_))).flat_map(|key| &key.then);
         if let Some(entry) = written.clone().find(|entry| entry.key().len() > KEY_SIZE_MAX) {
             return Err(Failure::new(Code::TooLarge, format!("the key {} is too long", printable(entry.key(), true)))
@@ -251,7 +251,7 @@ impl Restore<'_> {
     ) -> Result<(), Failure> {
         let timeout = frontend.timeout_or(REQUEST_TIMEOUT);
         // A request may have two values of the longest size, and some more.
-        let bytes_max = settings(client, timeout).await.max_value_size.saturating_mul(2);
+        let bytes_max = settings(client, timeout).await?.max_value_size.saturating_mul(2);
         client.open_session();
         for _ in 0..ROUNDS_MAX {
             let changes = changes(client, &plan, outcome, timeout).await?;
@@ -308,9 +308,8 @@ async fn leader_status(frontend: &dyn Frontend, client: &mut Client) -> Result<N
     }
 }
 
-/// The settings of the cluster. A leader of an older version does not report them.
-async fn settings(client: &mut Client, timeout: Duration) -> Settings {
-    client.settings(timeout).await.map_or_else(|_| Settings::default(), |found| found.settings)
+async fn settings(client: &mut Client, timeout: Duration) -> Result<Settings, Failure> {
+    Ok(client.settings(timeout).await.map_err(|error| errors::failure(WHAT, &error))?.settings)
 }
 
 async fn ask(client: &mut Client, query: StoreQuery, timeout: Duration) -> Result<QueryResponse, Failure> {

@@ -1,8 +1,7 @@
 //! Child processes that end with their parent, however that ends.
 //!
-//! A child of raftctl's own holds the reading end of a pipe, and ends itself when the writing end is closed. Linux sends
-//! it a signal as well, if the parent is an older version that gives it no such pipe. A command of the user can do
-//! neither: Linux sends it a signal, and on other systems a shell in the background looks after both processes.
+//! A child of raftctl's own holds the reading end of a pipe, and ends itself when the writing end is closed. A command of
+//! the user cannot do that: Linux sends it a signal, and on other systems a shell in the background looks after both.
 
 use std::fs::File;
 use std::io::{self, PipeReader, PipeWriter, Read as _};
@@ -10,7 +9,6 @@ use std::os::fd::{AsFd as _, OwnedFd};
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
-use rustix::fs::{FileType, fstat};
 use rustix::process::{Signal, getpid, getppid, kill_process};
 
 use crate::clock::since_boot;
@@ -42,13 +40,9 @@ pub fn stdin_of_child() -> io::Result<Stdio> {
 /// The parent has exited, or the system refused.
 pub fn end_with_parent(parent: u32) -> io::Result<()> {
     let stdin = io::stdin().as_fd().try_clone_to_owned()?;
-    let is_pipe = FileType::from_raw_mode(fstat(&stdin)?.st_mode) == FileType::Fifo;
-    if is_pipe {
-        let thread = std::thread::Builder::new().name("parent".to_owned());
-        thread.spawn(move || end_after(File::from(stdin)))?;
-    }
+    std::thread::Builder::new().name("parent".to_owned()).spawn(move || end_after(File::from(stdin)))?;
     // SIGKILL also ends a suspended process.
-    if is_linux() || !is_pipe {
+    if is_linux() {
         linux::get_signal_at_death_of_parent(Signal::KILL)?;
     }
     check_parent(parent)

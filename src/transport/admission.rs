@@ -7,7 +7,7 @@ use std::sync::Arc;
 use quinn::ConnectionError;
 use raftctl_kv::codec::frame::ConnectionKind;
 use raftctl_memory::{Class, connection_bytes};
-use raftctl_raft::{NodeId, Registration, StorageId};
+use raftctl_raft::{NodeId, Registration};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 
@@ -178,7 +178,7 @@ async fn greet(
     if hello.cluster != shared.cluster || hello.kind != ConnectionKind::Client {
         return Err(Refusal::new(format!("the client expects cluster {}", hello.cluster)));
     }
-    if !send.send_hello(&hello_to(shared, StorageId::default(), Registration::default(), hello.kind)).await {
+    if !send.send_hello(&hello_to(shared, Registration::default(), hello.kind)).await {
         return Err(Refusal::unreported());
     }
     Ok(Client { connection: connection.clone(), address, facts, speaks: hello.speaks, send, reader, room })

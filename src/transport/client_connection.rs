@@ -38,7 +38,6 @@ pub(crate) async fn greet(
         cluster,
         node: NodeId::default(),
         storage: StorageId::default(),
-        expected: StorageId::default(),
         speaks: ENTRY_VERSION_NEWEST,
         advertised: String::new(),
         lineage: Lineage::default(),

@@ -457,7 +457,7 @@ async fn greet(
     let lost = |_| "the connection was lost".to_owned();
     let (mut send, receive) = connection.open_bi().await.map_err(lost)?;
     let start = shared.roster().get(peer.id).map(|slot| slot.committed_start()).unwrap_or_default();
-    send_hello(&mut send, &hello_to(shared, peer.registered.storage, start, kind)).await;
+    send_hello(&mut send, &hello_to(shared, start, kind)).await;
     let second = match kind {
         ConnectionKind::Consensus => {
             let (mut send, receive) = connection.open_bi().await.map_err(lost)?;
@@ -482,7 +482,7 @@ async fn greet(
     if name.cluster != shared.cluster || name.subject != Subject::Node(peer.id) {
         return Err(format!("{} of cluster {} answers", name.subject, name.cluster));
     }
-    judge_hello(shared, peer.id, peer.registered.storage, &hello)?;
+    judge_hello(shared, peer.id, &hello)?;
     Ok(Link { connection: connection.clone(), hello, first: (send, reader), second })
 }
 

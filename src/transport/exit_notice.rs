@@ -48,8 +48,7 @@ pub(crate) async fn connect(peer: SocketAddr, mut port: watch::Receiver<Option<E
     loop {
         let announced = port.borrow_and_update().clone();
         if let Some(ExitPort { port, word }) = announced
-            && let Ok(Ok(stream)) =
-                timeout(CONNECT_TIME_MAX, connect_to((peer.ip(), port).into(), word, port == peer.port())).await
+            && let Ok(Ok(stream)) = timeout(CONNECT_TIME_MAX, connect_to((peer.ip(), port).into(), word)).await
         {
             return stream;
         }
@@ -59,16 +58,9 @@ pub(crate) async fn connect(peer: SocketAddr, mut port: watch::Receiver<Option<E
     }
 }
 
-/// Only a node's own port gets the request: a node of version 0.2 has another port, and closes after any byte.
-pub(crate) async fn connect_to(
-    address: SocketAddr,
-    word: [u8; EXIT_WORD_BYTES],
-    is_own_port: bool,
-) -> io::Result<TcpStream> {
+pub(crate) async fn connect_to(address: SocketAddr, word: [u8; EXIT_WORD_BYTES]) -> io::Result<TcpStream> {
     let mut stream = TcpStream::connect(address).await?;
-    if is_own_port {
-        stream.write_u8(REQUEST).await?;
-    }
+    stream.write_u8(REQUEST).await?;
     let mut received = [0; EXIT_WORD_BYTES];
     stream.read_exact(&mut received).await?;
     if received != word {

@@ -2,14 +2,14 @@
 
 use raftctl_kv::api::previous_release::VERSION;
 use raftctl_kv::codec::frame::{ConnectionKind, Hello, MESSAGES_VERSION, MESSAGES_VERSION_MIN, PROTOCOL_VERSION};
-use raftctl_raft::{NodeId, Registration, StorageId};
+use raftctl_raft::{NodeId, Registration};
 use tokio::sync::watch;
 
 use crate::shared::Shared;
 
-/// The hello that this node sends for a connection of this kind. For a peer, `expected` is the data directory that the
-/// configuration assigns to it, and `registered` the newest start of it that is known to be committed.
-pub(crate) fn hello_to(shared: &Shared, expected: StorageId, registered: Registration, kind: ConnectionKind) -> Hello {
+/// The hello that this node sends for a connection of this kind. For a peer, `registered` is the newest start of it
+/// that is known to be committed.
+pub(crate) fn hello_to(shared: &Shared, registered: Registration, kind: ConnectionKind) -> Hello {
     Hello {
         version: PROTOCOL_VERSION,
         kind,
@@ -17,7 +17,6 @@ pub(crate) fn hello_to(shared: &Shared, expected: StorageId, registered: Registr
         cluster: shared.cluster,
         node: shared.local,
         storage: shared.storage,
-        expected,
         speaks: shared.speaks,
         advertised: shared.advertised.clone(),
         lineage: shared.lineage.lock().expect("no holder of this lock panics").clone(),
@@ -40,10 +39,8 @@ pub(crate) fn check_version(hello: &Hello) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks the hello of `peer`; the error is the reason in words. `storage`: the data directory that the configuration
-/// assigns to it, zero when it names none. If the hello names the start of the directory, `PeerSlot::objection` checks
-/// that start later.
-pub(crate) fn judge_hello(shared: &Shared, peer: NodeId, storage: StorageId, hello: &Hello) -> Result<(), String> {
+/// Checks the hello of `peer`; the error is the reason in words. `PeerSlot::objection` checks its start later.
+pub(crate) fn judge_hello(shared: &Shared, peer: NodeId, hello: &Hello) -> Result<(), String> {
     let name = || shared.roster().get(peer).map_or_else(|| peer.numbered(), |slot| slot.name());
     check_version(hello).map_err(|because| format!("{} {because}", name()))?;
     if hello.cluster != shared.cluster {
@@ -56,20 +53,8 @@ pub(crate) fn judge_hello(shared: &Shared, peer: NodeId, storage: StorageId, hel
     if !understands(hello, entry_version) {
         return Err(too_old(&name(), hello, entry_version));
     }
-    if !hello.lineage.ids.is_empty() {
-        return Ok(());
-    }
-    if storage != StorageId::default() && hello.storage != storage {
-        return Err(format!("{} has data directory {}, the configuration says {storage}", name(), hello.storage));
-    }
-    if hello.expected != StorageId::default() && hello.expected != shared.storage {
-        return Err(format!(
-            "{} expects {} to have data directory {}, it has {}",
-            name(),
-            shared.local.numbered(),
-            hello.expected,
-            shared.storage
-        ));
+    if hello.lineage.ids.is_empty() {
+        return Err(format!("{} names no start of its data directory", name()));
     }
     Ok(())
 }

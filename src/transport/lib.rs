@@ -135,7 +135,7 @@ pub struct TransportSetup {
     pub listen: SocketAddr,
     pub local: NodeId,
     pub cluster: ClusterId,
-    /// Id of this node's data directory. The node refuses a peer that expects another one (R65).
+    /// Id of this node's data directory. Peers address their messages to it (R65).
     pub storage: StorageId,
     /// The starts of this node on its data directory, from the registered one to the present one; sent to every peer
     /// (R116).
@@ -192,7 +192,7 @@ pub enum TransportEvent {
         address: SocketAddr,
         /// The address that the peer advertises; empty when it gives none.
         advertised: String,
-        /// Newest version of log entries that the peer understands; zero when it gives none.
+        /// Newest version of log entries that the peer understands.
         speaks: u16,
         /// The ids of the peer's starts on its data directory: see `TransportSetup::lineage`.
         lineage: Lineage,

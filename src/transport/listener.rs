@@ -156,9 +156,8 @@ async fn greet_peer(shared: &Arc<Shared>, connection: &Connection) -> Result<(),
     let (mut send, receive) = connection.accept_bi().await.map_err(|_| Refusal::unreported())?;
     let mut reader = StreamReader::new(receive);
     let hello = reader.hello().await.map_err(|error| refuse(error.to_string()))?;
-    let storage = slot.peer_address().map(|peer| peer.registered.storage).unwrap_or_default();
-    judge_hello(shared, id, storage, &hello).map_err(|because| count(refuse(because)))?;
-    if !send_hello(&mut send, &hello_to(shared, storage, slot.committed_start(), hello.kind)).await {
+    judge_hello(shared, id, &hello).map_err(|because| count(refuse(because)))?;
+    if !send_hello(&mut send, &hello_to(shared, slot.committed_start(), hello.kind)).await {
         return Err(Refusal::unreported());
     }
     let second = match hello.kind {

@@ -1,8 +1,8 @@
 //! Verifies the certificate of a node. The spare CA and the CAs of predecessors certify no node of the own cluster. They
 //! only show that a cluster has been replaced, and only to a caller that can act on that.
 //!
-//! Another program may have the TCP port of a node, and so may the service for a shared secret of version 0.2. Their
-//! certificates must not make a client report that its cluster was replaced.
+//! Another program may have the TCP port of a node. Its certificate must not
+//! make a client report that its cluster was replaced.
 
 use std::sync::Arc;
 

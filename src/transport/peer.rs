@@ -143,12 +143,6 @@ impl PeerSlot {
         self.exit_port.subscribe()
     }
 
-    /// Whether the peer is connected, and its TCP port is not known to have the number of its UDP port.
-    pub(crate) fn has_separate_exit_port(&self) -> bool {
-        let tcp = self.exit_port.borrow().as_ref().map(|exit| exit.port);
-        self.consensus_connection().is_some_and(|udp| Some(udp.remote_address().port()) != tcp)
-    }
-
     pub(crate) fn set_exit_port(&self, port: Option<ExitPort>) {
         self.exit_port.send_if_modified(|now| core::mem::replace(now, port.clone()) != port);
     }

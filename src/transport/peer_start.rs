@@ -68,9 +68,6 @@ impl RegisteredStart {
 
     /// Why the sender of this hello may not speak for the peer with this name; none when it may.
     pub(crate) fn objection(&self, hello: &Hello, name: &str) -> Option<Objection> {
-        if hello.lineage.ids.is_empty() {
-            return None;
-        }
         let statuses = self.0.borrow().map(|registered| hello.lineage.standing(registered, Rules::sound()));
         if statuses.contains(&LineageStatus::Outdated) {
             let because = format!("another copy of {name}'s directory has taken its place");
@@ -82,7 +79,7 @@ impl RegisteredStart {
     }
 }
 
-/// The start of the peer's directory. One that names none counts as the same start for ever.
+/// The start of the peer's directory.
 pub(crate) fn start_of(hello: &Hello) -> StorageId {
     hello.lineage.current().unwrap_or(hello.storage)
 }

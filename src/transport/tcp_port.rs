@@ -20,8 +20,7 @@ use crate::open_files::is_reserved;
 use crate::shared::Shared;
 use crate::{admission, exit_notice, tls};
 
-/// Time after which a connection that has sent nothing may count as that of a peer. Peers of version 0.2 wait for
-/// two seconds.
+/// Time after which a connection that has sent nothing may count as that of a peer.
 pub const FIRST_BYTE_WAIT: Duration = Duration::from_millis(750);
 
 /// Connections that the kernel holds until they are accepted. While this queue is full, the machine seems dead.
@@ -180,7 +179,8 @@ async fn serve(
     // Asks the kernel, because after a pause of this process the timer may fire before the runtime has seen the hello.
     let is_peer = match rustix::net::recv(&stream, &mut first, rustix::net::RecvFlags::PEEK) {
         Ok((1.., _)) => first == [exit_notice::REQUEST],
-        Err(rustix::io::Errno::AGAIN) if expects_silent_peers(&shared) => true,
+        // A peer of 0.6.0 does not ask for the word if this node has had to take another port.
+        Err(rustix::io::Errno::AGAIN) if shared.endpoint.local_addr()?.port() != shared.exit_port.port => true,
         // A busy port forward or a lost packet delays the first byte.
         Err(rustix::io::Errno::AGAIN) => {
             tokio::select! {
@@ -221,11 +221,4 @@ fn has_proxy_header(stream: &TcpStream) -> bool {
     let mut start = [0; PROXY_V2.len()];
     let peeked = rustix::net::recv(stream, &mut start, rustix::net::RecvFlags::PEEK);
     peeked.is_ok() && (start.starts_with(PROXY_V1) || start == *PROXY_V2)
-}
-
-/// Whether a peer may wait for the word without asking. Those of version 0.2 do, and all do if this node has had to
-/// take another port.
-fn expects_silent_peers(shared: &Shared) -> bool {
-    shared.endpoint.local_addr().is_ok_and(|udp| udp.port() != shared.exit_port.port)
-        || shared.roster().slots().any(|peer| peer.has_separate_exit_port())
 }

@@ -19,6 +19,10 @@ pub(crate) fn authority() -> Authority {
     Authority::create("demo", CLUSTER).expect("an authority can be made")
 }
 
+pub(crate) fn first_start(id: u64) -> Lineage {
+    Lineage { ids: vec![storage(id)], ..Lineage::default() }
+}
+
 pub(crate) fn storage(id: u64) -> StorageId {
     StorageId(0x1000 + u128::from(id))
 }
@@ -47,7 +51,7 @@ pub(crate) fn setup(authority: &Authority, id: u64, listen: SocketAddr, peers: V
         local: NodeId(id),
         cluster: CLUSTER,
         storage: storage(id),
-        lineage: Lineage::default(),
+        lineage: first_start(id),
         members: members(peers),
         advertised: format!("127.0.0.{id}:1"),
         speaks: 7,

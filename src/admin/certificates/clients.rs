@@ -95,7 +95,6 @@ impl Admin<'_> {
                         merged.add(certificate, signing, now_s);
                     }
                 }
-                Err(ClientError::Invalid { .. }) => gaps.push(format!("{name} runs a version that keeps no list")),
                 Err(ClientError::Forbidden { .. }) => gaps.push("this identity may not list them".to_owned()),
                 Err(_) => gaps.extend(lacks_answers.then(|| format!("{name} does not answer"))),
             }

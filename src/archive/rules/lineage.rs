@@ -13,7 +13,7 @@ use raftctl_transport::identity::{Handover, Mark, Origin, Position, Succession, 
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
-/// Agents send these fields, also to the commands of 0.4.0.
+/// Agents send these fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FolderFacts {
     pub cluster: String,
@@ -41,13 +41,10 @@ pub struct FolderFacts {
     /// Its object `access`, which 0.3.0 has not written.
     pub access: Option<Handover>,
     /// False without encryption, because anybody who can write to the store may have made such a folder.
-    #[serde(default)]
     pub is_authenticated: bool,
     /// The short name of the key that has encrypted its head.
-    #[serde(default)]
     pub key_id: Option<String>,
     /// The store in which the backup has gone on. Anybody who can write to this store may have named it.
-    #[serde(default)]
     pub moved_to: Option<String>,
 }
 

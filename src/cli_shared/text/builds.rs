@@ -8,7 +8,7 @@ use raftctl_system::build_id;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Build<'a> {
     pub version: &'a str,
-    /// None for version 0.1.0, and if the process cannot read its executable.
+    /// None if the process cannot read its executable.
     pub id: Option<&'a str>,
 }
 

@@ -32,7 +32,7 @@ pub(super) fn take(path: &Path, session: u64, holder: &str) -> io::Result<(Locke
     }
 }
 
-/// The description of the last holder. Commands of version 0.3 give none.
+/// The description of the last holder.
 pub(super) fn holder(path: &Path) -> io::Result<String> {
     Ok(fs::read_to_string(path)?.lines().nth(1).unwrap_or_default().to_owned())
 }

@@ -134,13 +134,11 @@ pub struct ClientReport {
     pub is_full: bool,
     pub loads: Vec<ClientLoad>,
     /// Empty unless the node leads.
-    #[serde(default)]
     pub quotas: Vec<QuotaUse>,
     /// The hosts of predecessors to which the node answers until the end of a CA rotation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub inherited_hosts: Vec<String>,
-    /// Everything that expires, as far as this node knows. Empty before version 0.5.
-    #[serde(default)]
+    /// Everything that expires, as far as this node knows.
     pub expiries: Vec<Expiry>,
 }
 

@@ -163,14 +163,11 @@ pub struct Hello {
     pub node: NodeId,
     /// Storage id that the sender's data directory got when it was made; zero for a client.
     pub storage: StorageId,
-    /// Storage id that the sender expects at the receiver; zero if it knows none.
-    pub expected: StorageId,
     /// Newest version of log entries that the sender understands; zero if it does not send one.
     pub speaks: u16,
     /// Address at which other nodes should reach the sender, `host:port`; empty if it does not send one.
     pub advertised: String,
-    /// The starts of the sender's data directory, which distinguish it from copies (R116). Empty if the sender does not
-    /// send them.
+    /// The starts of the sender's data directory, which distinguish it from copies (R116). Empty for a client.
     pub lineage: Lineage,
     /// URL at which programs written for etcd reach the sender. Empty if it does not serve them, or sends no lineage.
     pub client_url: String,
@@ -207,7 +204,7 @@ impl Hello {
             out.put_u64_le(self.node.0);
             out.put_u128_le(self.cluster.0);
             out.put_u128_le(self.storage.0);
-            out.put_u128_le(self.expected.0);
+            out.put_u128_le(0);
             out.put_u16_le(self.speaks);
             put_text(out, &self.advertised, ADDRESS_BYTES_MAX);
             if !self.lineage.ids.is_empty() {
@@ -243,13 +240,13 @@ impl Hello {
             node: NodeId(fields.get_u64_le()),
             cluster: ClusterId(fields.get_u128_le()),
             storage: StorageId(fields.get_u128_le()),
-            expected: StorageId(fields.get_u128_le()),
             speaks: 0,
             advertised: String::new(),
             lineage: Lineage::default(),
             client_url: String::new(),
             registered: Registration::default(),
         };
+        fields.advance(size_of::<u128>());
         if fields.is_empty() {
             return Ok(hello);
         }
@@ -348,7 +345,6 @@ mod tests {
             cluster: ClusterId(3),
             node: NodeId(2),
             storage: StorageId(5),
-            expected: StorageId(6),
             speaks: 7,
             advertised: advertised.to_owned(),
             lineage: Lineage { known_at: Index(9), ids: vec![StorageId(5), StorageId(8)] },

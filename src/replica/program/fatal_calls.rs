@@ -144,8 +144,8 @@ impl Program {
             || !has_waited || self.fatal.known_leaders.may_have_led_since(id, call, known.others.core);
         match known.others.report_of(id) {
             None => may_have_answered(),
-            // That node may not know yet that another one leads now. Older versions report no term.
-            Some(report) if report.term != Term(0) && report.term < known.others.core.term() => true,
+            // That node may not know yet that another one leads now.
+            Some(report) if report.term < known.others.core.term() => true,
             Some(ProgramReport { stuck: Some((at, _)), .. }) => *at < call && self.can_get_beyond(id, *at, known),
             Some(report) if !report.is_run || is_lost(report) => false,
             Some(report) => report.out.is_none() || may_have_answered(),

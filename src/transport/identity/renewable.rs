@@ -51,10 +51,7 @@ impl CertificateFacts {
     /// Whether the holder of this certificate may ask for this one without being an admin. A connection may outlast
     /// its certificate, so the time is checked again.
     pub fn may_renew(&self, asked: &CertifyRequest, now: jiff::Timestamp) -> bool {
-        let mut same = self.renewal(asked.request.clone());
-        // Programs of 0.3.0 do not know this mark. Without it, a certificate allows no more than with it.
-        same.hosts.retain(|word| word != DECLARED || asked.hosts.contains(word));
-        self.renewable_since_s.is_some() && now <= self.not_after && *asked == same
+        self.renewable_since_s.is_some() && now <= self.not_after && *asked == self.renewal(asked.request.clone())
     }
 }
 

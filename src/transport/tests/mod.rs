@@ -199,10 +199,9 @@ fn hello(node: u64, kind: ConnectionKind) -> Hello {
         cluster: CLUSTER,
         node: NodeId(node),
         storage: if node == 0 { StorageId(0) } else { storage(node) },
-        expected: StorageId(0),
         speaks: 7,
         advertised: String::new(),
-        lineage: Lineage::default(),
+        lineage: if node == 0 { Lineage::default() } else { crate::testing::first_start(node) },
         client_url: String::new(),
         registered: Registration::default(),
     }

@@ -127,15 +127,14 @@ async fn a_hello_with_a_wrong_field_is_refused() {
         ("protocol 2", Hello { version: 2, ..right.clone() }),
         ("older than 0.6.0", Hello { messages: 1, ..right.clone() }),
         ("the hello of node 2", Hello { node: NodeId(2), ..right.clone() }),
-        ("has data directory", Hello { storage: StorageId(1), ..right.clone() }),
-        ("expects node 2 to have data directory", Hello { expected: StorageId(1), ..right }),
+        ("names no start", Hello { lineage: Lineage::default(), ..right }),
     ] {
         let error = intrude(&one, node.address(), hello).await.err().unwrap_or_else(|| panic!("{what}: let in"));
         assert!(is_refused(&error), "{what}: {error}");
         let (_, because) = node.wait_refused().await;
         assert!(because.contains(what), "{because}");
     }
-    assert_eq!(node.transport.refused_messages(), 6);
+    assert_eq!(node.transport.refused_messages(), 5);
 }
 
 /// Attack: a node speaks for another.

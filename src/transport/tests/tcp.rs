@@ -144,15 +144,15 @@ async fn the_port_of_a_node_shows_its_end_to_peers() {
     let node = lone_node(&authority());
     let address = node.address();
     let word = node.transport.shared.exit_port.word;
-    exit_notice::connect_to(address, word.map(|byte| !byte), true).await.expect_err("it may be another program");
-    let mut held = exit_notice::connect_to(address, word, true).await.unwrap();
+    exit_notice::connect_to(address, word.map(|byte| !byte)).await.expect_err("it may be another program");
+    let mut held = exit_notice::connect_to(address, word).await.unwrap();
     timeout(Duration::from_millis(50), exit_notice::ended(&mut held)).await.expect_err("the node runs");
     drop(node);
     timeout(TIMEOUT, exit_notice::ended(&mut held)).await.expect("the node has ended");
 }
 
 #[tokio::test]
-async fn a_silent_connection_counts_as_a_peer_only_beside_a_node_of_version_0_2() {
+async fn a_silent_connection_counts_as_a_peer_only_at_a_node_that_has_taken_another_port() {
     let authority = authority();
     let (mut node, _peer) = pair(&authority);
     node.wait_up(2).await;
@@ -163,13 +163,13 @@ async fn a_silent_connection_counts_as_a_peer_only_beside_a_node_of_version_0_2(
     timeout(tcp_port::FIRST_BYTE_WAIT * 2, late.read_u8()).await.expect_err("the node waits for a hello");
     secure(&authority, late).await;
 
-    // Like a node of version 0.2, this one announces another port.
-    let old = setup(&authority, 2, loopback(0), vec![peer(1, loopback(1))]);
-    let old = Transport::start(old, &TcpPort::Taken, Default::default(), mpsc::channel(1).0).unwrap();
-    let mut node = Node::start(setup(&authority, 1, loopback(0), vec![peer(2, old.local_addr())]));
-    node.wait_up(2).await;
-    let word = node.transport.shared.exit_port.word;
-    exit_notice::connect_to(node.address(), word, false).await.expect("it need not ask");
+    let moved = setup(&authority, 2, loopback(0), Vec::new());
+    let moved = Transport::start(moved, &TcpPort::Taken, Default::default(), mpsc::channel(1).0).unwrap();
+    let announced = moved.shared.exit_port.clone();
+    let mut silent = TcpStream::connect((moved.local_addr().ip(), announced.port)).await.unwrap();
+    let mut word = announced.word.map(|byte| !byte);
+    silent.read_exact(&mut word).await.expect("it need not ask");
+    assert_eq!(word, announced.word);
 }
 
 async fn secure(authority: &Authority, stream: TcpStream) -> Carrier {
