@@ -13,7 +13,7 @@ use raftctl_cluster::quoting::{path_argument, quoted_path};
 use raftctl_diagnostic::advice::raftctl;
 use raftctl_diagnostic::{Code, Exit, Failure};
 use raftctl_inspect::format::{Format, format_of};
-use raftctl_inspect::identify::{Finding, IdentifyError, identify_with_progress};
+use raftctl_inspect::identify::{Finding, IdentifyError, identify};
 use raftctl_inspect::log::Source;
 use raftctl_inspect::nodes::Nodes;
 use raftctl_inspect::rescue::Sources;
@@ -210,7 +210,7 @@ fn identify_entry(path: &Path, progress: &dyn Fn(u64)) -> Finding {
 }
 
 fn identify_one(path: &Path, progress: &dyn Fn(u64)) -> Result<Finding, IdentifyError> {
-    match identify_with_progress(path, progress) {
+    match identify(path, progress) {
         Err(foreign @ IdentifyError::Foreign { .. }) if path.exists() => {
             let found = archive::identify(path).map_err(|source| IdentifyError::Read { path: path.into(), source })?;
             found.ok_or(foreign)

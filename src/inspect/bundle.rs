@@ -131,7 +131,7 @@ impl Bundle {
     ///
     /// # Errors
     /// The named part does not exist, or is not a raftctl file.
-    pub fn identify_with_progress(&self, progress: &Progress<'_>) -> Result<Finding, IdentifyError> {
+    pub fn identify(&self, progress: &Progress<'_>) -> Result<Finding, IdentifyError> {
         let disk: Arc<dyn Disk> = self.archive.clone();
         if let Some(inside) = &self.inside {
             return identify_on(&disk, &self.archive.place(inside), progress);

@@ -400,14 +400,14 @@ mod tests {
         assert_eq!(says(&source()), expected);
         let (found, damage) = verify(&source(), &|_| {}).unwrap();
         assert_eq!((found.whole, damage.len()), (false, 1), "{damage:?}");
-        assert!(identify(member).unwrap().is_damaged());
+        assert!(identify(member, &|_| {}).unwrap().is_damaged());
     }
 
     #[test]
     fn a_log_that_is_missing_or_ends_before_the_database_is_damage() {
         let cluster = Cluster::new();
         let (member, log) = (&cluster.members[1], cluster.log(1));
-        let whole = identify(member).unwrap();
+        let whole = identify(member, &|_| {}).unwrap();
         assert_eq!((whole.kind, whole.is_damaged()), ("etcd-member", false), "{whole:?}");
         let bytes = std::fs::read(&log).unwrap();
         std::fs::write(&log, &bytes[..bytes.len() / 2]).unwrap();
@@ -454,6 +454,9 @@ mod tests {
         std::fs::write(&path, bytes).unwrap();
         let facts = Arc::new(EtcdMember::find(&(Arc::new(RealDisk) as Arc<dyn Disk>), folder.path()).unwrap());
         assert_eq!(facts.state_facts().storage_version.as_deref(), Some("3.6.0"));
-        assert!(facts.load(&raftctl_kv::codec::Settings::default()).is_ok() && !identify(&path).unwrap().is_damaged());
+        assert!(
+            facts.load(&raftctl_kv::codec::Settings::default()).is_ok()
+                && !identify(&path, &|_| {}).unwrap().is_damaged()
+        );
     }
 }

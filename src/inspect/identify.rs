@@ -112,14 +112,10 @@ pub enum IdentifyError {
 }
 
 /// Identifies `path`, which may be a bundle or something in one. Damage is part of the result, not an error.
-pub fn identify(path: &Path) -> Result<Finding, IdentifyError> {
-    identify_with_progress(path, &|_| {})
-}
-
-/// `identify`, which reports the bytes that it reads of logs and snapshots to `progress`.
-pub fn identify_with_progress(path: &Path, progress: &Progress<'_>) -> Result<Finding, IdentifyError> {
+/// `progress` gets the bytes that are read of logs and snapshots.
+pub fn identify(path: &Path, progress: &Progress<'_>) -> Result<Finding, IdentifyError> {
     match bundle::open(path)? {
-        Some(bundle) => bundle.identify_with_progress(progress),
+        Some(bundle) => bundle.identify(progress),
         None => identify_on(&(Arc::new(RealDisk) as Arc<dyn Disk>), path, progress),
     }
 }
@@ -783,7 +779,7 @@ mod tests {
     fn the_settings_of_a_node_are_identified_with_and_without_the_version_of_its_log() {
         let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/formats");
         for sample in ["entries-10", "entries-11"] {
-            let found = identify(&stored.join(sample).join("killed/node.yaml")).expect("it is known");
+            let found = identify(&stored.join(sample).join("killed/node.yaml"), &|_| {}).expect("it is known");
             assert_eq!((found.kind, found.is_damaged()), ("node-file", false), "{sample}: {found:?}");
         }
     }
@@ -810,15 +806,15 @@ mod tests {
             ("swarm.json", "document", ("schema", json!("raftctl.sim-swarm-state/v1"))),
             ("cluster.yaml", "cluster-file", ("cluster", json!("every-key"))),
         ] {
-            let found = identify(&stored.join(file)).expect("it is known");
+            let found = identify(&stored.join(file), &|_| {}).expect("it is known");
             assert_eq!((found.kind, found.is_damaged()), (kind, false), "{file}: {found:?}");
             assert!(found.facts.contains(&fact), "{file}: {found:?}");
         }
         let folder = tempfile::tempdir().unwrap();
         let (status, cut) = (folder.path().join("now.json"), folder.path().join("plan.json"));
         fs::write(&status, r#"{"schema":"raftctl.status/v1","cluster":"demo"}"#).unwrap();
-        assert_eq!(identify(&status).unwrap().kind, "document");
+        assert_eq!(identify(&status, &|_| {}).unwrap().kind, "document");
         fs::write(&cut, r#"{"schema":"raftctl.recover-plan/v1","cluster":"demo""#).unwrap();
-        assert!(identify(&cut).is_ok_and(|found| found.kind == "recovery-plan" && found.is_damaged()));
+        assert!(identify(&cut, &|_| {}).is_ok_and(|found| found.kind == "recovery-plan" && found.is_damaged()));
     }
 }

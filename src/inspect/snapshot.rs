@@ -159,15 +159,15 @@ mod tests {
         let copy = folder.path().join("copy");
         fs::copy(&path, &copy).unwrap();
         for path in [&path, &copy] {
-            let found = identify(path).unwrap();
+            let found = identify(path, &|_| {}).unwrap();
             assert_eq!((found.kind, found.is_damaged()), ("snapshot", false), "{found:?}");
             assert_eq!((fact(&found, "last"), fact(&found, "keys")), (&json!(2), &json!(1)));
             assert_eq!(fact(&found, "members")[0]["name"], "n1");
             assert_eq!(*fact(&found, "file_bytes"), json!(fs::metadata(path).unwrap().len()));
         }
-        let inside = identify(path.parent().unwrap()).unwrap();
+        let inside = identify(path.parent().unwrap(), &|_| {}).unwrap();
         assert_eq!((inside.kind, inside.inside.len()), ("snapshot-directory", 1));
-        let data = identify(&layout::data_dir(folder.path())).unwrap();
+        let data = identify(&layout::data_dir(folder.path()), &|_| {}).unwrap();
         assert!(data.inside.iter().any(|one| one.kind == "snapshot"), "{data:?}");
     }
 
@@ -178,13 +178,13 @@ mod tests {
         let end = bytes.len() - 10;
         bytes[end] ^= 1;
         fs::write(&path, &bytes).unwrap();
-        let found = identify(&path).unwrap();
+        let found = identify(&path, &|_| {}).unwrap();
         assert_eq!((found.kind, fact(&found, "last")), ("snapshot", &json!(2)));
         assert!(found.damage[0].contains("at byte"), "{:?}", found.damage);
         bytes[end] ^= 1;
         let renamed = path.with_file_name(layout::snapshot_name(LogId::new(3, 1)));
         fs::write(&renamed, &bytes).unwrap();
-        let found = identify(&renamed).unwrap();
+        let found = identify(&renamed, &|_| {}).unwrap();
         assert!(found.damage[0].contains(&layout::snapshot_name(LogId::new(2, 1))), "{:?}", found.damage);
     }
 
@@ -196,7 +196,7 @@ mod tests {
         for name in [part, "x.snap.tmp".to_owned()] {
             let unfinished = path.with_file_name(name);
             fs::write(&unfinished, &bytes[..bytes.len() / 2]).unwrap();
-            let found = identify(&unfinished).unwrap();
+            let found = identify(&unfinished, &|_| {}).unwrap();
             assert_eq!((found.kind, found.is_damaged()), ("snapshot-part", false), "{found:?}");
         }
     }
@@ -204,14 +204,14 @@ mod tests {
     #[test]
     fn a_backup_of_etcd_is_described_by_its_content() {
         let backup = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/formats/etcd-3.4/snapshot.db");
-        let found = identify(&backup).unwrap();
+        let found = identify(&backup, &|_| {}).unwrap();
         assert_eq!((found.kind, found.is_damaged()), ("etcd-backup", false), "{found:?}");
         let facts = ["revision", "keys", "leases", "changes_after"].map(|name| fact(&found, name).clone());
         assert_eq!(facts, [9, 4, 1, 4].map(|number| json!(number)));
         let cut = tempfile::NamedTempFile::new().unwrap();
         let bytes = fs::read(&backup).unwrap();
         fs::write(cut.path(), &bytes[..bytes.len() / 2]).unwrap();
-        let found = identify(cut.path()).unwrap();
+        let found = identify(cut.path(), &|_| {}).unwrap();
         assert!(found.damage[0].contains("it is truncated"), "{:?}", found.damage);
     }
 }

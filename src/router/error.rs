@@ -71,8 +71,6 @@ pub enum Cause {
     PinnedToFollower { node: String },
     #[error("{node} rejected the request for now: {because}")]
     Refused { node: String, because: Explanation },
-    #[error("{node} is not a known member")]
-    NoSuchNode { node: String },
     #[error("the cluster no longer has the response to this write")]
     Discarded,
     #[error("the session expired before an answer came")]

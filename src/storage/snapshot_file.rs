@@ -505,15 +505,10 @@ pub fn program_state(path: &Path) -> Result<(SnapshotMeta, Option<ProgramState>)
 
 /// Verifies every byte of a file of any cluster, and the digests of its state, without loading that.
 pub fn verify(path: &Path) -> Result<(ClusterId, SnapshotMeta), SnapshotError> {
-    verify_on(&RealDisk, path)
+    verify_with_progress(&RealDisk, path, &|_| {})
 }
 
-/// `verify` on any disk.
-pub fn verify_on(disk: &dyn Disk, path: &Path) -> Result<(ClusterId, SnapshotMeta), SnapshotError> {
-    verify_with_progress(disk, path, &|_| {})
-}
-
-/// `verify_on`, which reports the bytes of each block to `progress`.
+/// `verify` on any disk, which reports the bytes of each block to `progress`.
 pub fn verify_with_progress(
     disk: &dyn Disk,
     path: &Path,

@@ -429,7 +429,7 @@ fn of_node(node: &LocalNode, may_open: &mut usize) -> Vec<Part> {
 
 /// The output of `inspect` for the data of a node, or the reason why it was `skipped`.
 fn inspection(context: &Context, node: &LocalNode, skipped: Option<&str>) -> Part {
-    let inspect = || identify(&layout::data_dir(&node.directory)).map_err(|error| error.to_string());
+    let inspect = || identify(&layout::data_dir(&node.directory), &|_| {}).map_err(|error| error.to_string());
     let finding = match skipped {
         Some(reason) => Err(format!("not inspected, because {reason}")),
         None => with_spinner(context, &format!("reading {}", node.name), inspect),

@@ -148,7 +148,7 @@ struct Listing<'a> {
 impl<'a> Listing<'a> {
     fn new(context: &'a Context, arguments: &'a Args, title: &str) -> Listing<'a> {
         let story = arguments.story.is_some().then(|| Recording::new(title));
-        Listing { context, arguments, times: Times::new(), story }
+        Listing { context, arguments, times: Times::since_boot(), story }
     }
 
     /// Prints past events, and then new ones as long as they are wanted.

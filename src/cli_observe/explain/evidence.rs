@@ -156,7 +156,7 @@ fn read_local_logs(context: &Context, directory: &Path, is_running: bool) -> Res
 
 /// The events that the nodes have in memory: more than in their logs, but only since their last start.
 fn events_in_memory(context: &Context, is_here: bool) -> Result<Vec<Record>, Failure> {
-    let times = Times::new();
+    let times = Times::since_boot();
     let records = remote::block_on(async {
         let mut live = LiveRecords::open(context, None, Closeness::Events).await?;
         match is_here {

@@ -249,7 +249,7 @@ async fn busiest_clients(
 }
 
 fn take(picture: &mut Picture, records: &[Record]) {
-    let times = Times::new();
+    let times = Times::since_boot();
     for record in records {
         picture.take(record, || times.of(record.at_us).strftime("%H:%M:%S%.3f").to_string());
     }

@@ -126,7 +126,7 @@ fn show_stopped(context: &Context, arguments: &Args, cluster: &LocalCluster) -> 
 /// The header of a running cluster's story.
 async fn header(context: &Context, title: &str, live: &LiveRecords, began_us: u64) -> Header {
     let mut header = Header::new(title, "cluster", "us");
-    header.began = Some(format!("{:.6}", Times::new().of(began_us)));
+    header.began = Some(format!("{:.6}", Times::since_boot().of(began_us)));
     header.nodes = live.nodes();
     // Only two voters use a witness.
     if header.nodes.len() == 2 {

@@ -35,7 +35,7 @@ impl Past {
                 Vec::new()
             }
         };
-        let times = Times::new();
+        let times = Times::since_boot();
         for record in records {
             if let Some((node, at_us)) = record.what.node().zip(times.since_boot_us(time(record.at_us))) {
                 past.logged.entry(node.to_owned()).or_default().push(record.at(at_us));

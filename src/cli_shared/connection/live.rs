@@ -65,7 +65,7 @@ pub struct Times {
 }
 
 impl Times {
-    pub fn new() -> Times {
+    pub fn since_boot() -> Times {
         let up = jiff::SignedDuration::from_micros(i64::try_from(since_boot_us()).unwrap_or(0));
         Times { boot: jiff::Timestamp::now().checked_sub(up).unwrap_or(jiff::Timestamp::UNIX_EPOCH) }
     }
@@ -83,12 +83,6 @@ impl Times {
     /// The inverse of `of`; none for a time before the boot.
     pub fn since_boot_us(&self, time: jiff::Timestamp) -> Option<u64> {
         u64::try_from(time.duration_since(self.boot).as_micros()).ok()
-    }
-}
-
-impl Default for Times {
-    fn default() -> Self {
-        Self::new()
     }
 }
 

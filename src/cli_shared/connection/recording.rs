@@ -32,7 +32,11 @@ pub struct Recording {
 
 impl Recording {
     pub fn new(title: &str) -> Recording {
-        Recording { story: Recorder::new(Header::new(title, "cluster", "us")), times: Times::new(), began_us: None }
+        Recording {
+            story: Recorder::new(Header::new(title, "cluster", "us")),
+            times: Times::since_boot(),
+            began_us: None,
+        }
     }
 
     /// Sets the order in which the nodes are shown.

@@ -41,10 +41,6 @@ impl<T> Ord for Planned<T> {
 }
 
 impl<T> Queue<T> {
-    pub fn new() -> Queue<T> {
-        Queue { heap: BinaryHeap::new(), planned: 0 }
-    }
-
     pub fn push(&mut self, at: Time, what: T) {
         self.planned += 1;
         self.heap.push(Reverse(Planned { at, number: self.planned, what }));
@@ -62,7 +58,7 @@ impl<T> Queue<T> {
 
 impl<T> Default for Queue<T> {
     fn default() -> Queue<T> {
-        Queue::new()
+        Queue { heap: BinaryHeap::new(), planned: 0 }
     }
 }
 
@@ -72,7 +68,7 @@ mod tests {
 
     #[test]
     fn things_happen_in_the_order_of_time_and_then_of_planning() {
-        let mut queue = Queue::new();
+        let mut queue = Queue::default();
         for (at, what) in [(5, 'c'), (1, 'a'), (5, 'd'), (3, 'b')] {
             queue.push(Time(at), what);
         }

@@ -227,7 +227,7 @@ impl SimulatedCluster {
         let programs = Programs::of(&plan, &mut links);
         let mut world = SimulatedCluster {
             now: Time::default(),
-            queue: Queue::new(),
+            queue: Queue::default(),
             machines: Vec::with_capacity(places),
             network,
             client_links: links,

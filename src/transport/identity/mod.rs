@@ -138,6 +138,7 @@ pub enum IdentityError {
 }
 
 /// A certificate with its key, and the authorities that this process trusts.
+#[derive(Clone)]
 pub struct Identity {
     /// Contents of the first certificate in `chain`.
     facts: CertificateFacts,
@@ -148,7 +149,7 @@ pub struct Identity {
     authorities: Vec<CertificateDer<'static>>,
     /// As `ClientRules::earlier_authorities` returns them. They are in `ca.pem` only for other programs.
     earlier_authorities: Vec<CertificateDer<'static>>,
-    key: PrivateKeyDer<'static>,
+    key: Arc<PrivateKeyDer<'static>>,
     reset_key: [u8; RESET_KEY_BYTES],
     /// The directory from which it was read.
     directory: Option<PathBuf>,
@@ -159,21 +160,6 @@ pub struct Identity {
 impl fmt::Debug for Identity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Identity({})", self.facts)
-    }
-}
-
-impl Clone for Identity {
-    fn clone(&self) -> Identity {
-        Identity {
-            facts: self.facts.clone(),
-            chain: self.chain.clone(),
-            authorities: self.authorities.clone(),
-            earlier_authorities: self.earlier_authorities.clone(),
-            key: self.key.clone_key(),
-            reset_key: self.reset_key,
-            directory: self.directory.clone(),
-            has_met_new_authority: Arc::clone(&self.has_met_new_authority),
-        }
     }
 }
 
@@ -222,11 +208,11 @@ impl Identity {
         let facts = CertificateFacts::of_client(&chain[0], ClusterId::default())
             .map_err(|error| malformed(&path, &error.to_string()))?;
         if facts.external.is_some() {
-            let key = read_external_key(&key_path, &chain)?;
+            let key = Arc::new(read_external_key(&key_path, &chain)?);
             return Identity::external(directory, facts, chain, authorities, key);
         }
         mode_error.map_or(Ok(()), Err)?;
-        let key = read_key(&key_path, &facts.public_key)?.into();
+        let key = Arc::new(read_key(&key_path, &facts.public_key)?.into());
         // The reset key may have to be written.
         drop(lock);
         let reset_key = read_reset_key(directory)?;
@@ -250,7 +236,7 @@ impl Identity {
         mut facts: CertificateFacts,
         chain: Vec<CertificateDer<'static>>,
         mut authorities: Vec<CertificateDer<'static>>,
-        key: PrivateKeyDer<'static>,
+        key: Arc<PrivateKeyDer<'static>>,
     ) -> Result<Identity, IdentityError> {
         authorities.retain(|der| name_in(der).is_ok_and(|name| name.subject == Subject::Authority));
         let Some(authority) = authorities.first() else {

@@ -3,6 +3,8 @@
 use rand::RngExt as _;
 use rand::rand_core::UnwrapErr;
 use rand::rngs::SysRng;
+use std::sync::Arc;
+
 use rcgen::{CertificateParams, CertificateSigningRequestParams, KeyPair, PKCS_ECDSA_P256_SHA256, PublicKeyData};
 use rustls::pki_types::{CertificateDer, CertificateSigningRequestDer, PrivatePkcs8KeyDer};
 
@@ -53,7 +55,7 @@ impl SigningRequest {
         if facts.public_key != self.key.der_bytes() {
             return Err(IdentityError::ForeignKey);
         }
-        let key = PrivatePkcs8KeyDer::from(self.key.serialize_der()).into();
+        let key = Arc::new(PrivatePkcs8KeyDer::from(self.key.serialize_der()).into());
         let reset_key = renewed.map_or_else(|| UnwrapErr(SysRng).random(), |identity| identity.reset_key);
         Identity {
             facts,

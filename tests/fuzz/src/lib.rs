@@ -260,7 +260,7 @@ pub fn bundle(input: &[u8]) {
     let file = Scratch::new("tar");
     std::fs::write(&file.0, &bytes).expect("a temporary file can be written");
     let Ok(Some(bundle)) = raftctl_inspect::bundle::open(&file.0) else { return };
-    bundle.identify_with_progress(&|_| {}).expect("a bundle that opens can be described");
+    bundle.identify(&|_| {}).expect("a bundle that opens can be described");
     for log in bundle.logs() {
         let Ok(walk) = log.walk() else { continue };
         assert!(walk.count() <= bytes.len(), "each entry of a log takes at least one byte of the bundle");
