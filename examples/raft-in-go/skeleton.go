@@ -170,7 +170,7 @@ func (id NodeID) MarshalJSON() ([]byte, error) {
 
 type Command struct {
 	ID    int    `json:"id"`
-	Op    string `json:"op"` // "put" or "get"; at level 10 also "members"
+	Op    string `json:"op"` // "put" or "get"; from level 10 on also "members"
 	Key   string `json:"key,omitempty"`
 	Value any    `json:"value,omitempty"` // a string; for "members" a []any of strings
 }
@@ -202,9 +202,9 @@ type Init struct {
 	CurrentTerm int       `json:"currentTerm"`
 	VotedFor    NodeID    `json:"votedFor"`
 	Log         Entries   `json:"log"`
-	Snapshot    *Snapshot `json:"snapshot"` // level 8
-	MaxLog      int       `json:"maxLog"`   // level 8; otherwise 0
-	Members     []NodeID  `json:"members"`  // level 10; otherwise nil
+	Snapshot    *Snapshot `json:"snapshot"` // levels 8 and 11
+	MaxLog      int       `json:"maxLog"`   // levels 8 and 11; otherwise 0
+	Members     []NodeID  `json:"members"`  // levels 10 and 11; otherwise nil
 }
 
 // The judge requires 0 and false to be written, so only Extra has omitempty. Extra is yours; level 9 needs it.

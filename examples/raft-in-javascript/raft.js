@@ -1,6 +1,6 @@
 // A Raft with everything that the judge asks for, also snapshots, reads that write nothing, and members that change:
 //
-//     raftctl judge --up-to 10 -- node raft.js
+//     raftctl judge --up-to 11 -- node raft.js
 //
 // Sections (§) are those of the Raft paper. docs/learn/judge.md describes the lines that come in and go out.
 "use strict";

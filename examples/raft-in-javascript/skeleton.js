@@ -18,7 +18,7 @@ const ELECTION_TIMEOUT = 150; // the minimum; the maximum is twice as long
 
 // Holds all state. The judge reuses processes, so a global variable would survive a crash.
 class RaftNode {
-  // Runs at the first start, and after each crash. Only level 8 has `maxLog`, and only level 10 has `members`.
+  // Runs at the first start, and after each crash. Levels 8 and 11 have `maxLog`, and 10 and 11 `members`.
   constructor({ id, peers, currentTerm, votedFor, log, snapshot, maxLog, members }) {
     this.id = id;
     /** @type {string[]} All other nodes. */

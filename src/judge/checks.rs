@@ -100,6 +100,8 @@ pub(super) struct Member {
     pub led_up_to: Option<u64>,
     /// The keys of the writes that it has dropped since it started, until they are read back.
     pub dropped_keys: BTreeSet<&'static str>,
+    /// Whether it has restarted or installed a snapshot, and its keys were not read since.
+    pub has_loaded_state: bool,
 }
 
 impl Member {
@@ -273,7 +275,10 @@ impl Checks {
             return Ok(());
         }
         if let Some(other) = self.leaders.get(&term) {
-            let says = format!("{} and {} both lead term {term}", name(*other), name(at));
+            let says = match (members[*other].role, members[*other].stored.current_term) == (Role::Leader, term) {
+                true => format!("{} and {} both lead term {term}", name(*other), name(at)),
+                false => format!("{} leads term {term}, which {} has led", name(at), name(*other)),
+            };
             return Err(Broken { promise: Promise::ElectionSafety, says });
         }
         let votes = self.ballots(at, term);
@@ -404,6 +409,35 @@ impl Checks {
 
     /// Checks a message that a node may only send once its content is stored. `heard` is the message that it answers.
     pub fn says(
+        &mut self,
+        members: &[Member],
+        at: usize,
+        to: usize,
+        message: &Message,
+        heard: Option<&Message>,
+    ) -> Checked {
+        let checked = self.says_in_its_term(members, at, to, message, heard);
+        let (term, present) = (message.term(), members[at].stored.current_term);
+        let request = match message {
+            Message::RequestVote { .. } => "a RequestVote",
+            Message::AppendEntries { .. } => "an AppendEntries",
+            Message::InstallSnapshot { .. } => "an InstallSnapshot",
+            _ => return checked,
+        };
+        // The other reports would claim that the sender acts in that term.
+        hold(checked.is_ok() || term >= present, Promise::NewestTerm, || {
+            let led = self.leader_of(term).map(|leader| format!(", which {} has led", name(leader)));
+            format!(
+                "{} is in term {present}, and sends {} {request} of term {term}{}",
+                name(at),
+                name(to),
+                led.unwrap_or_default()
+            )
+        })?;
+        checked
+    }
+
+    fn says_in_its_term(
         &mut self,
         members: &[Member],
         at: usize,
@@ -662,6 +696,26 @@ mod tests {
         assert_eq!(checks.reaches(&members, 1, 0, &Message::RequestVoteReply { term: 1, vote_granted: true }), Ok(()));
         assert_eq!(checks.leads(&members, 0, 1), Ok(()));
         assert_eq!(broken(checks.leads(&members, 2, 1)).0, Promise::ElectionSafety);
+    }
+
+    #[test]
+    fn a_report_about_a_second_leader_says_who_leads_which_term_now() {
+        let (mut checks, mut members) = (Checks::default(), members(&[&[1], &[1, 4], &[1]]));
+        checks.leaders.extend([(1, 2), (4, 1)]);
+        let outdated = Message::AppendEntries {
+            term: 1,
+            leader_id: "n2".into(),
+            prev_log_index: 0,
+            prev_log_term: 0,
+            entries: Vec::new(),
+            leader_commit: 0,
+        };
+        let (promise, says) = broken(checks.says(&members, 1, 0, &outdated, None));
+        assert_eq!(promise, Promise::NewestTerm);
+        assert_eq!(says, "n2 is in term 4, and sends n1 an AppendEntries of term 1, which n3 has led");
+        assert_eq!(broken(checks.leads(&members, 0, 1)).1, "n1 leads term 1, which n3 has led");
+        members[2].role = Role::Leader;
+        assert_eq!(broken(checks.leads(&members, 0, 1)).1, "n3 and n1 both lead term 1");
     }
 
     #[test]

@@ -13,6 +13,9 @@ use super::{name, names};
 /// The keys that clients write and read; short runs need only the first one.
 pub(super) const KEYS: [&str; 4] = ["x", "y", "z", "w"];
 
+/// The key of the requests that test whether a cluster has recovered. A write to another key could hide a wrong value.
+pub(super) const PROBE_KEY: &str = "p";
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Op {
     Put(&'static str),
@@ -62,6 +65,8 @@ struct Request {
     state: RequestState,
     /// It was sent more than once, so a refusal does not prove that it was not executed.
     is_repeated: bool,
+    /// Its node has entered a new term, and may never answer. No step waits for it, but an answer still counts.
+    is_abandoned: bool,
 }
 
 #[derive(Debug, Default)]
@@ -78,7 +83,10 @@ impl Clients {
     pub fn ask(&mut self, op: Op, node: usize) -> Command {
         let id = self.next();
         let floor = self.heard.get(op.key()).copied().unwrap_or_default();
-        self.requests.insert(id, Request { op, node, floor, state: RequestState::Open, is_repeated: false });
+        self.requests.insert(
+            id,
+            Request { op, node, floor, state: RequestState::Open, is_repeated: false, is_abandoned: false },
+        );
         command(id, op)
     }
 
@@ -106,6 +114,7 @@ impl Clients {
     pub fn repeat(&mut self, id: u64, node: usize) -> Option<Command> {
         let request = self.requests.get_mut(&id)?;
         (request.node, request.state, request.is_repeated) = (node, RequestState::Open, true);
+        request.is_abandoned = false;
         Some(command(id, request.op))
     }
 
@@ -124,7 +133,12 @@ impl Clients {
 
     /// Whether a client waits for one of these nodes.
     pub fn wait_for(&self, includes: impl Fn(usize) -> bool) -> bool {
-        self.requests.values().any(|request| request.state == RequestState::Open && includes(request.node))
+        self.requests.values().any(|one| one.state == RequestState::Open && !one.is_abandoned && includes(one.node))
+    }
+
+    /// A node has entered a new term.
+    pub fn abandon(&mut self, node: usize) {
+        self.requests.values_mut().filter(|request| request.node == node).for_each(|one| one.is_abandoned = true);
     }
 
     /// A node has crashed: its open requests stay without an answer.
@@ -228,7 +242,7 @@ fn find_write(checks: &Checks, key: &str, id: Option<u64>) -> Option<u64> {
     checks.entries().find(|(_, entry)| is_it(&entry.command)).map(|(index, _)| index)
 }
 
-/// The key that a command writes.
+/// The key that a command writes, unless it only tests a recovery.
 pub(super) fn written_key(command: &Value) -> Option<&'static str> {
     KEYS.into_iter().find(|key| command["op"] == "put" && command["key"] == *key)
 }

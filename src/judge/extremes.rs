@@ -7,6 +7,7 @@
 use raftctl_simulator::sim::rng::SeededRng;
 
 use super::clients::{KEYS, Op};
+use super::features::Features;
 use super::plan::Fate::{Late, Lost};
 use super::plan::MessageKind::{Acknowledgement, Entries, Heartbeat, Refusal, Snapshot, Vote, VoteRequest};
 use super::plan::Minority::{CutOff, Down, Slow, Unheard};
@@ -15,7 +16,7 @@ use super::plan::PlanStep::{
     GiveUp, Heal, Impair, ReadBack, Remove, Replay, RequireLeader, RequireRecovery, Restart, Start, Storm, Wait,
 };
 use super::plan::Who::{Follower, Isolated, LastLeader, Leader, Node};
-use super::plan::{Group, MEMBERS, Minority, PlanStep, REPEATS, Sent, has_crashes, has_cuts};
+use super::plan::{Group, Minority, PlanStep, Sent, has_crashes, has_cuts};
 use super::terms::DELIVER;
 
 /// Number of rounds in a plan. Short plans are cheap, and often have a first term and an almost empty log.
@@ -37,14 +38,20 @@ pub(super) enum Drift {
 }
 
 /// The steps of one plan, with the faults of this level.
-pub(super) fn steps(level: usize, nodes: usize, drift: Drift, rng: &mut SeededRng) -> Vec<PlanStep> {
-    let mut draft = Draft { level, nodes, rng, steps: vec![AwaitLeader] };
-    if level == MEMBERS {
+pub(super) fn steps(
+    level: usize,
+    features: Features,
+    nodes: usize,
+    drift: Drift,
+    rng: &mut SeededRng,
+) -> Vec<PlanStep> {
+    let mut draft = Draft { level, features, nodes, rng, steps: vec![AwaitLeader] };
+    if features.members {
         // Four members can both grow and shrink.
         draft.steps.extend([Ask(Leader, Op::Put(KEYS[0])), AwaitAnswers, Add, AwaitAnswers, HEARTBEAT]);
     }
     // A removed node never returns, so the members can change only a few times.
-    let rounds = if level == MEMBERS { ROUNDS / 2 } else { ROUNDS };
+    let rounds = if features.members { ROUNDS / 2 } else { ROUNDS };
     match drift {
         Drift::Short => (0..rounds).for_each(|_| draft.round()),
         Drift::Long(length) => draft.long_round(length),
@@ -54,6 +61,7 @@ pub(super) fn steps(level: usize, nodes: usize, drift: Drift, rng: &mut SeededRn
 
 struct Draft<'a> {
     level: usize,
+    features: Features,
     nodes: usize,
     rng: &'a mut SeededRng,
     steps: Vec<PlanStep>,
@@ -62,14 +70,14 @@ struct Draft<'a> {
 impl Draft<'_> {
     fn round(&mut self) {
         self.steps.push(RequireLeader);
-        if self.level != MEMBERS && self.rng.coin() {
+        if !self.features.members && self.rng.coin() {
             self.serve();
         }
         let replace_percent = if self.drift() { 60 } else { 15 };
         if self.rng.below(100) < replace_percent {
             self.impair(&[CutOff], Group::Leader);
             self.retry();
-            if self.level == MEMBERS || self.rng.below(5) == 0 {
+            if self.features.members || self.rng.below(5) == 0 {
                 // The next round begins at the election, when the logs still differ.
                 return;
             }
@@ -90,7 +98,7 @@ impl Draft<'_> {
             self.serve();
         }
         // Either log may be the longer one.
-        let [lost, committed] = [(); 2].map(|()| Fill(LastLeader, length + self.rng.between(2, 8)));
+        let [lost, committed] = [(); 2].map(|()| Fill(LastLeader, KEYS[0], length + self.rng.between(2, 8)));
         self.impair(&[CutOff], Group::Leader);
         self.steps.extend([lost, RequireLeader, committed]);
         self.recover(Some(Group::Leader));
@@ -114,7 +122,7 @@ impl Draft<'_> {
 
     /// Writes all at once, or one after the other.
     fn write(&mut self, counts: &[usize]) {
-        let keys = if self.level == REPEATS { &KEYS[..1] } else { &KEYS };
+        let keys = if self.features.retries { &KEYS[..1] } else { &KEYS };
         let pause = self.rng.pick(&[None, Some(Wait(4)), Some(Wait(11))]);
         for _ in 0..*self.rng.pick(counts) {
             self.steps.push(Ask(LastLeader, Op::Put(keys[self.rng.below(keys.len() as u64) as usize])));
@@ -132,7 +140,7 @@ impl Draft<'_> {
     /// Some nodes miss what the leader appends, or the leader misses their replies. Returns whether an election is
     /// due.
     fn drift(&mut self) -> bool {
-        if self.level == MEMBERS {
+        if self.features.members {
             self.add_one_of(&[&[Add], &[Remove(Leader)], &[Remove(Follower)]]);
         } else if self.rng.below(6) == 0 {
             // The terms drift apart instead: a follower campaigns while the leader has a majority.
@@ -144,11 +152,11 @@ impl Draft<'_> {
         let (faults, group): (&[Minority], Group) = match self.rng.below(7) {
             0 | 1 => (&[CutOff], Group::Leader),
             2 => (&[CutOff], Group::LeaderAndFollower),
-            3 | 4 if self.level != MEMBERS => (&[Unheard, Unheard, Unheard, Slow], Group::Followers),
+            3 | 4 if !self.features.members => (&[Unheard, Unheard, Unheard, Slow], Group::Followers),
             _ => (&[CutOff, CutOff, Down], Group::Followers),
         };
         self.impair(faults, group);
-        self.write(if self.level == MEMBERS { &[0, 0, 1] } else { &[0, 1, 2, 3, 5, 10] });
+        self.write(if self.features.members { &[0, 0, 1] } else { &[0, 1, 2, 3, 5, 10] });
         self.add_one_of(&[&[DELIVER], &[DELIVER, DELIVER], &[HEARTBEAT], &[HEARTBEAT], &[HEARTBEAT]]);
         group != Group::Followers
     }
@@ -157,7 +165,7 @@ impl Draft<'_> {
     fn recover(&mut self, missing: Option<Group>) {
         if let Some(group) = missing {
             self.impair(&[CutOff, Down], group);
-            if self.level == MEMBERS || self.rng.coin() {
+            if self.features.members || self.rng.coin() {
                 self.force_election();
             }
         } else {
@@ -179,7 +187,7 @@ impl Draft<'_> {
 
     /// Clients repeat their open writes as soon as there is a leader.
     fn retry(&mut self) {
-        if self.level == REPEATS {
+        if self.features.retries {
             self.steps.extend([GiveUp, RequireLeader, AskAgain(Leader), AskAgain(Leader)]);
         }
     }

@@ -3,6 +3,7 @@
 use raftctl_simulator::sim::rng::SeededRng;
 
 use super::clients::{KEYS, Op};
+use super::features::{MEMBERS, READS, RETRIES, SNAPSHOTS};
 use super::plan::Fate::{Again, Echo, Late, Lost, Outdated};
 use super::plan::MessageKind::{Acknowledgement, Entries, Refusal, Vote, VoteRequest};
 use super::plan::PlanStep::{
@@ -10,7 +11,7 @@ use super::plan::PlanStep::{
     GoOnWithout, Heal, Hurry, LoseAnswer, Remove, Restart, Start, Storm, Tie, Wait,
 };
 use super::plan::Who::{Follower, Isolated, Leader, Voter};
-use super::plan::{GET, LOG_MAX, Minority, PUT, PlanStep, READS, REPEATS, SNAPSHOTS, Successor};
+use super::plan::{GET, LOG_MAX, Minority, PUT, PlanStep, Successor};
 
 pub(super) type NodesAndSteps = (usize, Vec<PlanStep>);
 
@@ -23,10 +24,11 @@ pub(super) fn of(level: usize, rng: &mut SeededRng) -> Vec<NodesAndSteps> {
         4 => crashes(rng),
         5 => cuts(rng),
         6 => second_terms(rng),
-        REPEATS => repeats(),
+        RETRIES => repeats(),
         SNAPSHOTS => snapshots(rng),
         READS => reads(rng),
-        _ => changes(rng),
+        MEMBERS => changes(rng),
+        _ => Vec::new(),
     }
 }
 

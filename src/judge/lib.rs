@@ -6,9 +6,10 @@
 //! every line of a node, `clients` the answers. `account` describes a run in sentences, `recording` turns it into a
 //! story for `raftctl view`, and `shrink` shortens a failure.
 //!
-//! `hazards` has the plans for common mistakes. Four modules look for mistakes that need a rare order of events. `terms`
-//! draws plans with many leaders, and `extremes` plans with extreme logs and bare majorities. `steering` makes their
-//! choices from the state of the nodes, and `evidence` reports a wrong decision before it does harm.
+//! `hazards` has the plans for common mistakes. Other modules look for mistakes that need a rare order of events. `terms`
+//! draws plans with many leaders, `extremes` plans with extreme logs and bare majorities, and `timing` plans with exactly
+//! timed or long faults. `steering` makes their choices from the state of the nodes, `evidence` reports a wrong decision
+//! before it does harm, and `read_back` reads the state machine of each node. `features` says what a level asks for.
 //!
 //! Everything here is pure: the same program in the same plan gives the same run. A caller that can start processes
 //! implements [`Programs`].
@@ -22,20 +23,24 @@ mod checks;
 mod clients;
 mod evidence;
 mod extremes;
+mod features;
 mod hazards;
 pub mod hints;
 mod network;
 mod plan;
 mod protocol;
+mod read_back;
 mod recording;
 mod shrink;
 mod steering;
 mod steps;
 mod terms;
+mod timing;
 mod world;
 
 pub use account::Line;
 pub use checks::{Broken, Promise};
+pub use features::Features;
 pub use plan::{BONUS, LEVELS, Plan, title};
 pub use protocol::{Complaint, Role};
 pub use shrink::shrink;

@@ -162,7 +162,7 @@ impl Network {
     }
 }
 
-fn is_of(packet: &Packet, kind: MessageKind) -> bool {
+pub(super) fn is_of(packet: &Packet, kind: MessageKind) -> bool {
     match &packet.message {
         Message::AppendEntries { prev_log_index, entries, .. } if kind == MessageKind::Repair => {
             let repeated = packet.shared.checked_sub(*prev_log_index);

@@ -6,9 +6,10 @@
 
 use super::clients::{KEYS, Op};
 use super::extremes::Drift;
+use super::features::{COMBINED, Features, MEMBERS, READS, RETRIES, SNAPSHOTS};
 use super::hazards::{self, NodesAndSteps, some_of};
 use super::terms::Pace::{Hasty, Idle, Steady};
-use super::{extremes, terms};
+use super::{extremes, terms, timing};
 
 /// Subject of each level.
 pub const LEVELS: [&str; 6] = [
@@ -21,17 +22,13 @@ pub const LEVELS: [&str; 6] = [
 ];
 
 /// Further levels, which run only when the user asks for them: they need more than figure 2 of the paper.
-pub const BONUS: [&str; 4] = [
+pub const BONUS: [&str; 5] = [
     "commands that clients repeat",
     "snapshots that shorten the log",
     "reads that write nothing",
     "members that come and go",
+    "these features together",
 ];
-
-pub(super) const REPEATS: usize = 7;
-pub(super) const SNAPSHOTS: usize = 8;
-pub(super) const READS: usize = 9;
-pub(super) const MEMBERS: usize = 10;
 
 /// Maximum number of nodes of a run.
 pub(super) const NODES_MAX: usize = 5;
@@ -42,7 +39,7 @@ pub(super) const MEMBERS_MIN: usize = 3;
 /// Maximum number of committed entries in a log, in levels with snapshots.
 pub(super) const LOG_MAX: u64 = 8;
 
-/// In plans of `extremes`, each node has one of these limits. None is 0, which programs may take for no limit.
+/// In plans of `extremes` and `timing`, each node has one of these limits. None is 0, which programs may take for no limit.
 const LOG_MAX_CHOICES: [u64; 5] = [1, 1, 1, 3, LOG_MAX];
 
 pub(super) fn has_crashes(level: usize) -> bool {
@@ -63,6 +60,7 @@ const PURPOSE_PLAN: u64 = 21;
 const PURPOSE_TIMEOUTS: u64 = 22;
 const PURPOSE_TERMS: u64 = 24;
 const PURPOSE_EXTREMES: u64 = 25;
+const PURPOSE_TIMING: u64 = 26;
 
 /// One run, before it begins.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -70,6 +68,7 @@ pub struct Plan {
     /// From 1 on.
     pub level: usize,
     pub seed: u64,
+    pub(super) features: Features,
     pub(super) nodes: usize,
     pub(super) steps: Vec<PlanStep>,
     /// For each node.
@@ -80,6 +79,8 @@ pub struct Plan {
 pub(super) enum PlanStep {
     /// Wait this number of milliseconds.
     Wait(u64),
+    /// Wait for this event of the protocol. Its node is then `Who::Subject`.
+    Await(Moment),
     /// Wait until a node leads a majority.
     AwaitLeader,
     /// Wait until a node votes for another one.
@@ -110,11 +111,15 @@ pub(super) enum PlanStep {
     Replay(Who, MessageKind, Sent),
     /// Read the keys that this node most likely has wrong.
     ReadBack(Who),
+    /// Let each node lead that has restarted or installed a snapshot, and read every key from it.
+    ReadLoadedStates,
+    /// The same for all nodes.
+    ReadAllStates,
     /// Let all clients stop waiting, so that they can ask again.
     GiveUp,
     Ask(Who, Op),
-    /// Send this node a number of writes. If it is connected, each waits for the answer to the one before.
-    Fill(Who, u64),
+    /// Send this node a number of writes to a key. If it is connected, each waits for the answer to the one before.
+    Fill(Who, &'static str, u64),
     /// Make one more node a member.
     Add,
     /// Remove this node from the members. It ends afterwards.
@@ -175,6 +180,24 @@ pub(super) enum Who {
     Candidate,
     /// The node with this number, whatever its role.
     Node(usize),
+    /// The node of the event that was awaited last.
+    Subject,
+}
+
+/// An event of the protocol at one node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Moment {
+    /// A message of this kind is about to arrive. For a vote request, only a node that does not lead counts.
+    Before(MessageKind),
+    Elected,
+    /// It is the first to commit an entry.
+    Committed,
+    /// It has dropped entries that conflict with those of the leader.
+    Dropped,
+    /// It leads, and has taken a snapshot.
+    Compacted,
+    /// It has installed the snapshot of a leader.
+    Installed,
 }
 
 /// The nodes that a fault hits.
@@ -272,61 +295,112 @@ const CONFLICT_LENGTHS: [u64; 3] = [32, 64, 128];
 /// The first seed with steered plans. The seeds before it find the simple mistakes, with simpler stories.
 const FIRST_STEERED_SEED: u64 = 7;
 
+/// One of this number of seeds has a plan with long outages.
+const OUTAGE_EVERY: u64 = 12;
+
 impl Plan {
-    /// All plans of a seed: that of [`Plan::of`], and then those that steer by the state of the nodes.
-    pub fn all(level: usize, seed: u64) -> Vec<Plan> {
-        let kinds = match level {
-            _ if seed < FIRST_STEERED_SEED => vec![],
-            1 | 2 | MEMBERS => vec![],
+    /// All plans of a seed: a simple one, and then those that steer by the state of the nodes.
+    pub fn all(level: usize, features: Features, seed: u64) -> Vec<Plan> {
+        let empty = Plan::empty(level, features, seed);
+        let mut plans = vec![empty.first()];
+        if seed >= FIRST_STEERED_SEED && level >= 3 {
+            plans.extend([empty.terms(), empty.extremes(), empty.timed()].concat());
+        }
+        plans
+    }
+
+    /// The first plan of a seed, with all features of its level.
+    pub fn of(level: usize, seed: u64) -> Plan {
+        Plan::empty(level, Features::of(level), seed).first()
+    }
+
+    fn empty(level: usize, features: Features, seed: u64) -> Plan {
+        Plan { level, seed, features, nodes: 3, steps: Vec::new(), log_max: [LOG_MAX; NODES_MAX] }
+    }
+
+    fn rng(&self, purpose: u64) -> SeededRng {
+        SeededRng::stream(self.seed, purpose + 100 * self.level as u64)
+    }
+
+    /// Changes of the members need five nodes, and leave little room for other faults. So some plans do without.
+    fn features_for(&self, nodes: usize) -> Features {
+        Features { members: self.features.members && nodes == NODES_MAX, ..self.features }
+    }
+
+    /// A plan of this seed in which each node has its own limit for the log.
+    fn with(&self, nodes: usize, steps: Vec<PlanStep>, rng: &mut SeededRng) -> Plan {
+        let log_max = std::array::from_fn(|_| *rng.pick(&LOG_MAX_CHOICES));
+        Plan { features: self.features_for(nodes), nodes, steps, log_max, ..*self }
+    }
+
+    /// The first seeds of a level have the plans that are made for a hazard.
+    fn first(&self) -> Plan {
+        let mut rng = self.rng(PURPOSE_PLAN);
+        let hazards = hazards::of(self.level, &mut rng);
+        let case = usize::try_from(self.seed.saturating_sub(1)).ok().and_then(|at| hazards.into_iter().nth(at));
+        let is_long = self.level >= 2 && self.seed.is_multiple_of(2) || self.level == COMBINED;
+        let (nodes, steps) =
+            case.unwrap_or_else(|| if is_long { long_run(self, &mut rng) } else { random_run(self.level, &mut rng) });
+        Plan { nodes, steps, ..*self }
+    }
+
+    fn terms(&self) -> Vec<Plan> {
+        let kinds = match self.level {
+            MEMBERS => vec![],
             3 => vec![(3, Steady)],
             5 => [&[(3, Steady); 3][..], &[(3, Hasty); 3], &[(3, Idle)]].concat(),
             6 => vec![(5, Steady); 5],
             READS => vec![(3, Steady), (3, Steady), (5, Steady)],
             _ => vec![(3, Steady); 2],
         };
-        let mut rng = SeededRng::stream(seed, PURPOSE_TERMS + 100 * level as u64);
-        let steered = kinds.into_iter().map(|(nodes, pace)| Plan {
-            level,
-            seed,
-            nodes,
-            steps: terms::steps(level, nodes, pace, &mut rng),
-            log_max: [LOG_MAX; NODES_MAX],
-        });
-        [Plan::of(level, seed)].into_iter().chain(steered).chain(Plan::extremes(level, seed)).collect()
+        let mut rng = self.rng(PURPOSE_TERMS);
+        let plan = |(nodes, pace)| {
+            let features = self.features_for(nodes);
+            Plan { features, nodes, steps: terms::steps(self.level, features, nodes, pace, &mut rng), ..*self }
+        };
+        kinds.into_iter().map(plan).collect()
     }
 
-    fn extremes(level: usize, seed: u64) -> Vec<Plan> {
+    fn extremes(&self) -> Vec<Plan> {
+        let Plan { level, seed, .. } = *self;
         let sizes: &[usize] = match level {
-            _ if seed < FIRST_STEERED_SEED => &[],
-            1 | 2 => &[],
             3 | 4 => &[3],
             5 => &[3; 6],
             6 => &[5; 3],
             SNAPSHOTS => &[3; 10],
             MEMBERS => &[NODES_MAX; 12],
+            COMBINED => &[3, 3, 3, 5, 5, 5, 5, 5, 5],
             _ => &[3; 5],
         };
-        let mut rng = SeededRng::stream(seed, PURPOSE_EXTREMES + 100 * level as u64);
-        let long = (level == 5 && seed >= FIRST_STEERED_SEED && seed.is_multiple_of(2)).then(|| {
+        let mut rng = self.rng(PURPOSE_EXTREMES);
+        let long = (level == 5 && seed.is_multiple_of(2)).then(|| {
             let at = (seed - FIRST_STEERED_SEED) / 2 % CONFLICT_LENGTHS.len() as u64;
             (3, Drift::Long(CONFLICT_LENGTHS[at as usize]))
         });
         let plan = |(nodes, drift)| {
-            let steps = extremes::steps(level, nodes, drift, &mut rng);
-            Plan { level, seed, nodes, steps, log_max: std::array::from_fn(|_| *rng.pick(&LOG_MAX_CHOICES)) }
+            let steps = extremes::steps(level, self.features_for(nodes), nodes, drift, &mut rng);
+            self.with(nodes, steps, &mut rng)
         };
         sizes.iter().map(|nodes| (*nodes, Drift::Short)).chain(long).map(plan).collect()
     }
 
-    /// The first plan of a seed; the first seeds of a level have the plans that are made for a hazard.
-    pub fn of(level: usize, seed: u64) -> Plan {
-        let mut rng = SeededRng::stream(seed, PURPOSE_PLAN + 100 * level as u64);
-        let hazards = hazards::of(level, &mut rng);
-        let case = usize::try_from(seed.saturating_sub(1)).ok().and_then(|at| hazards.into_iter().nth(at));
-        let is_long = level >= 2 && seed.is_multiple_of(2);
-        let (nodes, steps) =
-            case.unwrap_or_else(|| if is_long { long_run(level, seed, &mut rng) } else { random_run(level, &mut rng) });
-        Plan { level, seed, nodes, steps, log_max: [LOG_MAX; NODES_MAX] }
+    fn timed(&self) -> Vec<Plan> {
+        let (sizes, outage): (&[usize], Option<usize>) = match self.level {
+            3 => (&[], None),
+            4 | 5 => (&[3], Some(3)),
+            RETRIES => (&[3], Some(3)),
+            SNAPSHOTS | READS => (&[3; 2], None),
+            6 | MEMBERS => (&[5], None),
+            _ => (&[3, 3, 3, 5, 5, 5], Some(3)),
+        };
+        let outage = outage.filter(|_| self.seed.is_multiple_of(OUTAGE_EVERY));
+        let mut rng = self.rng(PURPOSE_TIMING);
+        let plan = |(nodes, is_outage)| {
+            let draft = if is_outage { timing::with_outages } else { timing::at_events };
+            let steps = draft(self.level, self.features_for(nodes), &mut rng);
+            self.with(nodes, steps, &mut rng)
+        };
+        sizes.iter().map(|nodes| (*nodes, false)).chain(outage.map(|nodes| (nodes, true))).map(plan).collect()
     }
 
     /// Whether nothing goes wrong, so that a leader that is heard has to stay.
@@ -341,22 +415,12 @@ impl Plan {
 
     /// Maximum number of committed entries in the log of a node; none in levels without snapshots.
     pub(super) fn log_max(&self, node: usize) -> Option<u64> {
-        (self.level == SNAPSHOTS).then_some(self.log_max[node])
+        self.features.snapshots.then_some(self.log_max[node])
     }
 
     /// Number of initial members; none if the members never change.
     pub(super) fn initial_members(&self) -> Option<usize> {
-        (self.level == MEMBERS).then_some(MEMBERS_MIN)
-    }
-
-    /// Whether a client repeats a write with the same id.
-    pub(super) fn repeats_ids(&self) -> bool {
-        self.level == REPEATS
-    }
-
-    /// Whether nodes must answer reads without a new entry in the log.
-    pub(super) fn reads_without_entry(&self) -> bool {
-        self.level == READS
+        self.features.members.then_some(MEMBERS_MIN)
     }
 
     /// The position of a node's election timeout among those of all nodes in this term. No two nodes have the same.
@@ -399,10 +463,11 @@ fn random_run(level: usize, rng: &mut SeededRng) -> NodesAndSteps {
 
 /// Many commands on two keys, a third of them reads and some at nodes that do not lead, with frequent faults. At the
 /// end, a minority stays faulty from level 3 on, and the others must go on.
-fn long_run(level: usize, seed: u64, rng: &mut SeededRng) -> NodesAndSteps {
+fn long_run(plan: &Plan, rng: &mut SeededRng) -> NodesAndSteps {
+    let Plan { level, seed, features, .. } = *plan;
     let nodes = if level >= 6 || rng.below(3) == 0 { 5 } else { 3 };
     let changes = [Add, Add, Remove(Leader), Remove(Follower)];
-    let is_longest = level == MEMBERS || level == 5 && seed.is_multiple_of(12);
+    let is_longest = features.members || level == 5 && seed.is_multiple_of(12);
     let commands_max = if is_longest { COMMANDS_MAX_RARELY } else { COMMANDS_MAX };
     let (commands, mut steps) = (rng.between(commands_max / 2, commands_max), vec![AwaitLeader]);
     for _ in 0..commands {
@@ -414,10 +479,10 @@ fn long_run(level: usize, seed: u64, rng: &mut SeededRng) -> NodesAndSteps {
             _ => Leader,
         };
         steps.push(Ask(who, op));
-        if level == REPEATS {
+        if features.retries {
             steps.push(rng.pick(&[LoseAnswer, AskAgain(Leader), AskAgain(Leader)]).clone());
         }
-        if level == MEMBERS && rng.below(8) == 0 {
+        if features.members && rng.below(8) == 0 {
             steps.extend([rng.pick(&changes).clone(), AwaitAnswers]);
         }
         match rng.below(6) {
@@ -489,9 +554,10 @@ mod tests {
         for level in 1..=LEVELS.len() + BONUS.len() {
             for seed in 1..20 {
                 let plan = Plan::of(level, seed);
-                assert_eq!(plan, Plan::all(level, seed)[0]);
-                assert_eq!(Plan::all(level, seed), Plan::all(level, seed));
-                assert!(plan.nodes % 2 == 1 && plan.steps.len() <= 700, "{plan:?}");
+                let all = || Plan::all(level, Features::of(level), seed);
+                assert_eq!(plan, all()[0]);
+                assert_eq!(all(), all());
+                assert!(plan.nodes % 2 == 1 && plan.steps.len() <= 800, "{plan:?}");
             }
         }
         assert_ne!(Plan::of(6, 1), Plan::of(6, 2));

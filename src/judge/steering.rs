@@ -1,5 +1,4 @@
-//! The choices that depend on the state of the nodes: who wins an election, which old messages arrive again, and which
-//! keys clients read.
+//! The choices that depend on the state of the nodes: who wins an election, and which old messages arrive again.
 //!
 //! The judge only loses, delays and repeats messages, and chooses `random`. It never invents a message or wakes a node
 //! early, so every run can happen in a real network.
@@ -8,7 +7,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::checks::Member;
-use super::clients::{Op, written_key};
 use super::evidence::can_win;
 use super::network::{Campaigns, Packet};
 use super::plan::{Group, MessageKind, Sent, Successor};
@@ -103,23 +101,6 @@ impl JudgedCluster<'_> {
             if let Some(packet) = packet.filter(|_| receiver.is_up).cloned() {
                 self.account.happens(self.now, format!("a late copy of {} arrived", packet.described()));
                 self.deliver(&packet)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Reads the keys that this node most likely has wrong: those of the writes that it has dropped, and that of the
-    /// newest committed write.
-    pub fn read_back(&mut self, at: usize) -> Result<(), End> {
-        let member = &mut self.members[at];
-        // A follower redirects the client, so its keys wait until it leads.
-        let mut keys =
-            if member.role == Role::Leader { std::mem::take(&mut member.dropped_keys) } else { BTreeSet::new() };
-        keys.extend(self.checks.entries().rev().find_map(|(_, entry)| written_key(&entry.command)));
-        for key in keys {
-            if self.members[at].is_up {
-                self.tell_of_client(at, Op::Get(key));
-                self.ask(at, Op::Get(key))?;
             }
         }
         Ok(())

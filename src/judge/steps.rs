@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 
 use super::checks::{Broken, Promise, has_majority};
-use super::clients::{Op, places_in};
+use super::clients::{Op, PROBE_KEY, places_in};
 use super::evidence::shared;
 use super::network::Campaigns;
-use super::plan::{GET, MEMBERS_MIN, Minority, PUT, PlanStep, Who};
+use super::plan::{GET, MEMBERS_MIN, Minority, PlanStep, Who};
 use super::protocol::{Role, members};
 use super::world::{End, JudgedCluster};
 use super::{name, names};
@@ -61,15 +61,21 @@ impl JudgedCluster<'_> {
         for (at, step) in steps.iter().enumerate().skip(prepared) {
             self.taken = at + 1;
             self.take(step)?;
-            let until = self.now + timeout(step);
             let committed = self.checks.committed();
             let campaigns = self.campaigns;
-            while self.now < until && !self.is_reached(step, committed, campaigns) {
-                self.pass_time(until)?;
-            }
+            self.wait_until(timeout(step), |world| world.is_reached(step, committed, campaigns))?;
             self.finish(step)?;
         }
         self.end()
+    }
+
+    /// Lets at most `ms` pass.
+    pub fn wait_until(&mut self, ms: u64, is_reached: impl Fn(&Self) -> bool) -> Result<(), End> {
+        let until = self.now + ms;
+        while self.now < until && !is_reached(self) {
+            self.pass_time(until)?;
+        }
+        Ok(())
     }
 
     fn find(&self, who: Who) -> Option<usize> {
@@ -88,6 +94,7 @@ impl JudgedCluster<'_> {
             Who::Voter => self.voter,
             Who::Candidate => self.candidate(),
             Who::Node(at) => Some(at),
+            Who::Subject => self.subject,
         }
     }
 
@@ -138,6 +145,7 @@ impl JudgedCluster<'_> {
             | PlanStep::AwaitCopies(_)
             | PlanStep::AwaitCampaign
             | PlanStep::RequireLeader => {}
+            PlanStep::Await(moment) => (self.awaited, self.subject) = (Some(*moment), None),
             PlanStep::RequireRecovery => self.require_recovery(true)?,
             PlanStep::Impair(fault, group) => self.impair(*fault, &self.group(*group))?,
             PlanStep::AwaitResignation(_) => self.network.campaigns = Campaigns::Nobody,
@@ -148,9 +156,11 @@ impl JudgedCluster<'_> {
             PlanStep::Favour(successor) => self.favour(*successor),
             PlanStep::Replay(who, kind, sent) => self.find(*who).map_or(Ok(()), |at| self.replay(at, *kind, *sent))?,
             PlanStep::ReadBack(who) => self.find(*who).map_or(Ok(()), |at| self.read_back(at))?,
+            PlanStep::ReadLoadedStates => self.read_states(|member| member.has_loaded_state)?,
+            PlanStep::ReadAllStates => self.read_states(|_| true)?,
             PlanStep::GiveUp => (0..self.members.len()).for_each(|at| self.clients.lose(at)),
             PlanStep::Ask(who, op) => self.find(*who).map_or(Ok(()), |at| self.request(at, *op).map(drop))?,
-            PlanStep::Fill(who, count) => self.find(*who).map_or(Ok(()), |at| self.fill(at, *count))?,
+            PlanStep::Fill(who, key, count) => self.find(*who).map_or(Ok(()), |at| self.fill(at, key, *count))?,
             PlanStep::Add => self.add_member()?,
             PlanStep::Remove(who) => self.remove_member(*who)?,
             PlanStep::LoseAnswer => self.clients.lose_answer(),
@@ -190,20 +200,19 @@ impl JudgedCluster<'_> {
         Ok(())
     }
 
-    fn request(&mut self, at: usize, op: Op) -> Result<u64, End> {
+    pub fn request(&mut self, at: usize, op: Op) -> Result<u64, End> {
         self.tell_of_client(at, op);
         self.ask(at, op)
     }
 
     /// Many open writes would multiply the messages of a leader that answers each reply with the next entry.
-    fn fill(&mut self, at: usize, count: u64) -> Result<(), End> {
+    fn fill(&mut self, at: usize, key: &'static str, count: u64) -> Result<(), End> {
         let (since, mark) = (self.now, self.account.mark());
         for _ in 0..count {
-            let id = self.request(at, PUT)?;
-            let until = self.now + timeout(&PlanStep::AwaitAnswers);
-            while self.now < until && self.is_there(at) && self.clients.is_open(id) {
-                self.pass_time(until)?;
-            }
+            let id = self.request(at, Op::Put(key))?;
+            self.wait_until(timeout(&PlanStep::AwaitAnswers), |world| {
+                !world.is_there(at) || !world.clients.is_open(id)
+            })?;
         }
         let (it, member) = (name(at), &self.members[at]);
         let (last, commit) = (member.last(), member.commit);
@@ -230,6 +239,7 @@ impl JudgedCluster<'_> {
     /// Ends a step that has waited.
     fn finish(&mut self, step: &PlanStep) -> Result<(), End> {
         self.end_removed();
+        self.awaited = None;
         if matches!(step, PlanStep::AwaitRivals | PlanStep::AwaitResignation(_) | PlanStep::RequireLeader) {
             self.network.campaigns = Campaigns::All;
         }
@@ -250,7 +260,7 @@ impl JudgedCluster<'_> {
     }
 
     /// Waits until the connected nodes work together, if they are a majority.
-    fn require_recovery(&mut self, is_idle: bool) -> Result<(), End> {
+    pub fn require_recovery(&mut self, is_idle: bool) -> Result<(), End> {
         if !self.is_majority_connected() {
             return Ok(());
         }
@@ -272,13 +282,14 @@ impl JudgedCluster<'_> {
                 self.checks.committed() > committed || !self.clients.wait_for(|at| self.is_there(at))
             }
             PlanStep::AwaitCopies(who) => self.find(*who).is_none_or(|at| self.is_copied(at)),
+            PlanStep::Await(_) => self.subject.is_some(),
             PlanStep::AwaitVote => self.voter.is_some(),
             PlanStep::AwaitAnswers => !self.clients.wait_for(|at| self.is_there(at)),
             _ => false,
         }
     }
 
-    pub fn tell_of_client(&mut self, at: usize, op: Op) {
+    fn tell_of_client(&mut self, at: usize, op: Op) {
         let says = match op {
             Op::Put(key) => format!("a client asked {} to write {key}={}", name(at), self.clients.next()),
             Op::Get(key) => format!("a client asked {} for {key}", name(at)),
@@ -378,7 +389,7 @@ impl JudgedCluster<'_> {
     }
 
     /// Drops all messages of this node from now on. It still receives those of the others.
-    fn silence(&mut self, at: usize) {
+    pub fn silence(&mut self, at: usize) {
         self.network.unheard = Some(at);
         self.account.happens(self.now, format!("from now on, all messages of {} got lost", name(at)));
         self.fault(Some(at), "isolate", "was not heard any more");
@@ -388,6 +399,10 @@ impl JudgedCluster<'_> {
     /// Connects all nodes again.
     fn heal(&mut self) {
         self.cut_off(BTreeSet::new());
+        self.hear_again();
+    }
+
+    pub fn hear_again(&mut self) {
         if let Some(at) = self.network.unheard.take() {
             self.account.happens(self.now, format!("{} was heard again", name(at)));
             self.fault(Some(at), "heal", "was heard again");
@@ -437,14 +452,16 @@ impl JudgedCluster<'_> {
         Ok(())
     }
 
-    /// Ends all faults, and waits until the cluster has recovered.
+    /// Ends all faults, waits until the cluster has recovered, and reads the state of each node.
     fn end(&mut self) -> Result<(), End> {
         self.mend()?;
-        if self.plan.repeats_ids() {
+        if self.plan.features.retries {
             // A repeated write needs an answer, too.
             self.clients.lose_answer();
         }
-        self.settle("everything works", false)
+        self.settle("everything works", false)?;
+        // In a quiet network, no other node may lead.
+        if self.plan.is_quiet() { Ok(()) } else { self.read_states(|_| true) }
     }
 
     /// Waits until all connected nodes work together again. `since` names the present situation in the report.
@@ -513,7 +530,8 @@ impl JudgedCluster<'_> {
     /// The requests that a cluster must answer, one after the other, to count as recovered.
     fn probes(&self) -> &'static [Op] {
         // A read that writes nothing must not have to wait for the write of another client (§8).
-        if self.plan.reads_without_entry() { &[GET, PUT, GET] } else { &[PUT, GET] }
+        const PROBES: [Op; 3] = [GET, Op::Put(PROBE_KEY), Op::Get(PROBE_KEY)];
+        if self.plan.features.reads { &PROBES } else { &PROBES[1..] }
     }
 
     /// Sends the leader the next of these requests, or repeats one that had no answer.
@@ -526,7 +544,7 @@ impl JudgedCluster<'_> {
             Some((id, since)) if self.clients.is_open(id) && self.now < since + ASK_AGAIN_MS => {}
             // Without a pause, a leader that redirects and wakes at once would stop the clock.
             Some((_, since)) if self.now < since + LOOK_MS => {}
-            Some((id, _)) if self.plan.repeats_ids() && op == PUT => {
+            Some((id, _)) if self.plan.features.retries && matches!(op, Op::Put(_)) => {
                 if let Some(command) = self.clients.repeat(id, leader) {
                     settling.asked = Some((id, self.now));
                     self.ask_again(leader, &command)?;
@@ -574,7 +592,9 @@ impl JudgedCluster<'_> {
         let Some(goal) = settling.goal else {
             return match settling.asked {
                 None => format!("{it} leads, and not all others follow it"),
-                Some(_) if self.probes()[settling.answers] == GET => format!("{it} leads, and answers no read"),
+                Some(_) if matches!(self.probes()[settling.answers], Op::Get(_)) => {
+                    format!("{it} leads, and answers no read")
+                }
                 Some(_) => format!("{it} leads, and answers no write{}", self.uncommitted(leader)),
             };
         };
@@ -614,7 +634,7 @@ fn timeout(step: &PlanStep) -> u64 {
             2_000
         }
         PlanStep::RequireLeader => 3_000,
-        PlanStep::AwaitVote | PlanStep::AwaitCommit | PlanStep::AwaitCopies(_) => 1_000,
+        PlanStep::Await(_) | PlanStep::AwaitVote | PlanStep::AwaitCommit | PlanStep::AwaitCopies(_) => 1_000,
         PlanStep::AwaitAnswers | PlanStep::AwaitCampaign => 400,
         _ => 0,
     }

@@ -7,6 +7,7 @@
 use raftctl_simulator::sim::rng::SeededRng;
 
 use super::clients::{KEYS, Op};
+use super::features::Features;
 use super::plan::Fate::{Again, Late, Lost};
 use super::plan::MessageKind::{Acknowledgement, Entries, Heartbeat, Refusal, Repair, Snapshot, Vote, VoteRequest};
 use super::plan::PlanStep::{
@@ -16,7 +17,7 @@ use super::plan::PlanStep::{
 };
 use super::plan::Sent::{EarlierTerm, ThisTerm};
 use super::plan::Who::{Candidate, Follower, Isolated, Leader, Node, Voter};
-use super::plan::{PlanStep, READS, REPEATS, SNAPSHOTS, Successor, Who, has_crashes, has_cuts};
+use super::plan::{PlanStep, Successor, Who, has_crashes, has_cuts};
 
 /// Number of leaders in a plan. A node prints its whole log with each `store`, so short runs are the cheapest.
 const LEADERS: usize = 6;
@@ -37,8 +38,8 @@ pub(super) enum Pace {
 }
 
 /// The steps of one plan, with the faults of this level.
-pub(super) fn steps(level: usize, nodes: usize, pace: Pace, rng: &mut SeededRng) -> Vec<PlanStep> {
-    let mut draft = Draft { level, nodes, pace, rng, steps: Vec::new(), has_diverged: false };
+pub(super) fn steps(level: usize, features: Features, nodes: usize, pace: Pace, rng: &mut SeededRng) -> Vec<PlanStep> {
+    let mut draft = Draft { level, features, nodes, pace, rng, steps: Vec::new(), has_diverged: false };
     // Idle leaders leave nothing behind for later ones, so a few are enough.
     let leaders = if pace == Pace::Idle { LEADERS / 3 } else { LEADERS };
     for leader in 0..leaders {
@@ -65,13 +66,12 @@ pub(super) fn steps(level: usize, nodes: usize, pace: Pace, rng: &mut SeededRng)
     }
     draft.elect();
     draft.serve();
-    draft.add(KEYS.map(|key| Ask(Leader, Op::Get(key))));
-    draft.add([AwaitAnswers]);
     draft.steps
 }
 
 struct Draft<'a> {
     level: usize,
+    features: Features,
     nodes: usize,
     pace: Pace,
     rng: &'a mut SeededRng,
@@ -99,7 +99,7 @@ impl Draft<'_> {
 
     fn any_key(&mut self) -> &'static str {
         // A write that takes effect twice shows only if it undoes another one.
-        if self.level == REPEATS { KEYS[0] } else { KEYS[self.rng.below(KEYS.len() as u64) as usize] }
+        if self.features.retries { KEYS[0] } else { KEYS[self.rng.below(KEYS.len() as u64) as usize] }
     }
 
     fn write(&mut self, who: Who, count: u64) {
@@ -149,7 +149,7 @@ impl Draft<'_> {
 
     /// The leader works with a majority, while old messages arrive.
     fn serve(&mut self) {
-        let is_healed = self.level != READS && self.pace == Pace::Steady && self.one_in(2);
+        let is_healed = !self.features.reads && self.pace == Pace::Steady && self.one_in(2);
         if is_healed {
             self.add([Heal]);
         }
@@ -169,23 +169,23 @@ impl Draft<'_> {
         ]);
         self.write(Leader, 1);
         self.add([Replay(Leader, Acknowledgement, EarlierTerm)]);
-        if self.level == REPEATS {
+        if self.features.retries {
             self.add_one_of(&[&[], &[GiveUp, Ask(Leader, Op::Put(KEYS[0]))]]);
             self.add([AskAgain(Leader), AskAgain(Leader), AskAgain(Leader), AwaitAnswers, ReadBack(Leader)]);
         }
         self.add([AwaitCommit]);
-        if self.level == READS || self.one_in(2) {
+        if self.features.reads || self.one_in(2) {
             let sent = *self.rng.pick(&[ThisTerm, EarlierTerm]);
             self.add([AwaitAnswers, ReadBack(Follower), ReadBack(Isolated)]);
             self.add([Replay(Isolated, Acknowledgement, sent), DELIVER, DELIVER]);
         }
-        if self.level == READS && self.one_in(3) {
+        if self.features.reads && self.one_in(3) {
             // The replies of this term get higher round numbers than those of the leader's next term.
             self.add(vec![ReadBack(Leader); 5]);
             self.add([AwaitAnswers]);
         }
         self.replay();
-        if self.level == SNAPSHOTS && self.one_in(2) {
+        if self.features.snapshots && self.one_in(2) {
             // A node gets a snapshot, and commits further entries in the same term.
             self.write(Leader, 5);
             self.add([AwaitAnswers, Heal, AwaitCopies(Leader)]);
@@ -215,7 +215,7 @@ impl Draft<'_> {
     }
 
     fn replay(&mut self) {
-        if self.level == SNAPSHOTS {
+        if self.features.snapshots {
             self.add((0..self.nodes).map(|at| Replay(Node(at), Snapshot, ThisTerm)));
         }
         let sent = *self.rng.pick(&[ThisTerm, ThisTerm, EarlierTerm]);
@@ -238,7 +238,7 @@ impl Draft<'_> {
             // The follower takes the entries back to the majority.
             self.add([CutOff(Isolated)]);
         }
-        if self.level == REPEATS {
+        if self.features.retries {
             self.add([GiveUp]);
         }
     }

@@ -13,8 +13,8 @@ use super::account::{Account, Line};
 use super::checks::{Broken, Checks, Member, Promise, entry, hold};
 use super::clients::{Clients, Op, written_key};
 use super::evidence::{self, Evidence};
-use super::network::{Campaigns, Network, Packet};
-use super::plan::Fate;
+use super::network::{Campaigns, Network, Packet, is_of};
+use super::plan::{Fate, MessageKind, Moment};
 use super::protocol::{self, Command, Entry, JudgeLine, Message, NodeLine, Role, Stored, complain};
 use super::recording::{self, Recording};
 use super::{Complaint, Plan, Programs, Take, name};
@@ -111,6 +111,9 @@ pub(super) struct JudgedCluster<'a> {
     pub asks_again: bool,
     /// Former members, which do not start again.
     pub removed: BTreeSet<usize>,
+    /// The event for which the plan waits, and the node at which it has happened.
+    pub awaited: Option<Moment>,
+    pub subject: Option<usize>,
     /// Steps of the plan that were taken.
     pub taken: usize,
 }
@@ -183,6 +186,8 @@ impl<'a> JudgedCluster<'a> {
             campaigns: 0,
             asks_again: false,
             removed: BTreeSet::new(),
+            awaited: None,
+            subject: None,
             taken: 0,
         }
     }
@@ -204,22 +209,37 @@ impl<'a> JudgedCluster<'a> {
         Report { broken, lines, rests, story, lines_read: self.lines_read, taken: self.taken }
     }
 
-    /// Carries out the next event if it is due at `until` or earlier. Otherwise, sets the time to `until`.
+    /// Carries out the next event if it is due at `until` or earlier. Otherwise, sets the time to `until`. Stops just
+    /// before a message that the plan awaits.
     pub fn pass_time(&mut self, until: u64) -> Result<(), End> {
-        let Some((due, _)) = self.queue.first_key_value().filter(|((due, _), _)| *due <= until) else {
+        let Some((&due, event)) = self.queue.first_key_value().filter(|((due, _), _)| *due <= until) else {
             self.now = until;
             return Ok(());
         };
-        let due = *due;
-        let event = self.queue.remove(&due).expect("it was just there");
         self.now = due.0;
-        match event {
+        if let (Some(moment @ Moment::Before(kind)), PlannedEvent::Arrive(packet)) = (self.awaited, event) {
+            let receiver = &self.members[packet.to];
+            if is_of(packet, kind)
+                && receiver.is_up
+                && (kind, receiver.role) != (MessageKind::VoteRequest, Role::Leader)
+            {
+                self.notice(moment, packet.to);
+                return Ok(());
+            }
+        }
+        match self.queue.remove(&due).expect("it was just there") {
             PlannedEvent::Wake(at) => {
                 self.wakes[at] = None;
                 let line = self.line(at, &JudgeLine::Wake {}, None, None);
                 self.send_line(at, &line, None, true)
             }
             PlannedEvent::Arrive(packet) => self.arrive(&packet),
+        }
+    }
+
+    fn notice(&mut self, moment: Moment, at: usize) {
+        if self.awaited.take_if(|awaited| *awaited == moment).is_some() {
+            self.subject = Some(at);
         }
     }
 
@@ -256,7 +276,7 @@ impl<'a> JudgedCluster<'a> {
     pub fn start(&mut self, at: usize) -> Result<(), End> {
         let member = &mut self.members[at];
         let stored = std::mem::take(&mut member.stored);
-        *member = Member { stored, is_up: true, ..Member::default() };
+        *member = Member { has_loaded_state: !stored.log.is_empty(), stored, is_up: true, ..Member::default() };
         self.heard[at] = None;
         self.programs.begin(at);
         let peers = (0..self.plan.nodes).filter(|other| *other != at).map(name).collect();
@@ -332,7 +352,12 @@ impl<'a> JudgedCluster<'a> {
         let line = self.line(to, message, Some(from), extra.as_ref());
         let term_before = self.members[to].stored.current_term;
         let election_at = self.members[to].wake_at.filter(|_| self.members[to].role != Role::Leader);
+        let covered = self.members[to].stored.snapshot_end();
         self.send_line(to, &line, Some((from, message)), false)?;
+        if matches!(message, Message::InstallSnapshot { .. }) && self.members[to].stored.snapshot_end() > covered {
+            self.members[to].has_loaded_state = true;
+            self.notice(Moment::Installed, to);
+        }
         let term = self.members[to].stored.current_term;
         let is_refused = matches!(message, Message::RequestVote { .. }) && !self.checks.has_voted(to, term);
         if is_refused && election_at.is_some() && self.members[to].wake_at > election_at {
@@ -414,10 +439,14 @@ impl<'a> JudgedCluster<'a> {
         // Its role in the new term is unknown until it acts or ends its answer.
         if member.stored.current_term != before.current_term {
             (member.leader, member.role) = (None, Role::Follower);
+            self.clients.abandon(at);
         }
         let covered = member.stored.snapshot_end();
         if covered > before.snapshot_end() {
             self.account.does(self.now, at, format!("stored a snapshot up to entry {covered}"));
+            if self.members[at].role == Role::Leader {
+                self.notice(Moment::Compacted, at);
+            }
         }
         let now = &self.members[at].stored.log;
         let same = before.log.iter().zip(now).take_while(|(one, other)| one == other).count();
@@ -426,12 +455,15 @@ impl<'a> JudgedCluster<'a> {
         }
         let kept = same.max(covered as usize);
         for (index, new) in (1..).zip(now).skip(kept) {
-            hold(new.command["op"] != "get" || !self.plan.reads_without_entry(), Promise::ReadsAlone, || {
+            hold(new.command["op"] != "get" || !self.plan.features.reads, Promise::ReadsAlone, || {
                 format!("{} stores {}", name(at), entry(index, new))
             })?;
         }
         if let Some(new) = entries_after(kept, now) {
             self.account.does(self.now, at, format!("stored {new}"));
+        }
+        if same < before.log.len() {
+            self.notice(Moment::Dropped, at);
         }
         self.members[at].dropped_keys.extend(before.log[same..].iter().filter_map(|entry| written_key(&entry.command)));
         Ok(self.checks.stores(&self.members, at, &before)?)
@@ -463,7 +495,11 @@ impl<'a> JudgedCluster<'a> {
             _ => {}
         }
         let said = self.checks.says(&self.members, at, to, &message, answered);
-        if said.is_err() && matches!(message, Message::AppendEntries { .. } | Message::InstallSnapshot { .. }) {
+        let is_current = message.term() >= self.members[at].stored.current_term;
+        if said.is_err()
+            && is_current
+            && matches!(message, Message::AppendEntries { .. } | Message::InstallSnapshot { .. })
+        {
             // The run ends here, and this node acts as a leader.
             self.members[at].role = Role::Leader;
         }
@@ -549,6 +585,7 @@ impl<'a> JudgedCluster<'a> {
             self.checks.leads(&self.members, at, term)?;
             if was != role {
                 self.postponer = None;
+                self.notice(Moment::Elected, at);
                 let votes: Vec<usize> = self.checks.ballots(at, term).into_iter().collect();
                 let count = votes.len() + 1;
                 self.account.elected(self.now, at, term, votes);
@@ -566,6 +603,9 @@ impl<'a> JudgedCluster<'a> {
         let known = self.checks.committed();
         self.checks.commits(&self.members, at, before)?;
         self.check_evidence(at, commit > known)?;
+        if commit > known {
+            self.notice(Moment::Committed, at);
+        }
         let kept = commit - self.members[at].stored.snapshot_end();
         let log_max = self.plan.log_max(at).unwrap_or(u64::MAX);
         hold(kept <= log_max, Promise::Compaction, || {

@@ -5,7 +5,7 @@ use std::time::Instant;
 use raftctl_cli_shared::Context;
 use raftctl_cli_shared::terminal::progress::with_spinner;
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_judge::{self, Broken, LEVELS, Plan, Report, title};
+use raftctl_judge::{self, Broken, Features, LEVELS, Plan, Report, title};
 use ring::digest::{SHA256, digest};
 use serde::Serialize;
 
@@ -19,6 +19,8 @@ const SHRINK_ANSWERS: u32 = 6;
 pub(super) struct LevelView {
     pub level: usize,
     pub title: &'static str,
+    /// What the runs have used beyond figure 2 of the paper.
+    pub features: Vec<&'static str>,
     pub verdict: &'static str,
     /// Number of seeds that were run.
     pub seeds: u64,
@@ -28,6 +30,14 @@ pub(super) struct LevelView {
     pub seed: Option<u64>,
     /// The reason of the failure.
     pub reason: Option<String>,
+}
+
+/// How far a level has come.
+#[derive(Clone, Copy)]
+struct Tried {
+    features: Features,
+    seeds: u64,
+    last_seed: u64,
 }
 
 /// The results of all levels.
@@ -71,8 +81,9 @@ pub(super) fn judge_levels(
     let end = children.until;
     for level in chosen {
         children.until = end;
-        let (what, mut last) = (format!("level {level}: {}", title(level)), (0, 0));
-        let outcome = with_spinner(context, &what, || judge_level(children, arguments, level, &mut last));
+        let what = format!("level {level}: {}", title(level));
+        let mut tried = Tried { features: Features::of(level), seeds: 0, last_seed: 0 };
+        let outcome = with_spinner(context, &what, || judge_level(children, arguments, level, &mut tried));
         let (problem, is_last) = match outcome {
             Ok(found) => (found.map(|found| Problem::Broken(Box::new(found))), false),
             Err(trouble) => {
@@ -85,7 +96,7 @@ pub(super) fn judge_levels(
                 (Some(Problem::Trouble(failure, Box::new(trouble))), is_last)
             }
         };
-        let view = view(level, last, problem.as_ref());
+        let view = view(level, tried, problem.as_ref());
         print_level(context, arguments, &view)?;
         results.levels.push(view);
         if let Some(problem) = problem {
@@ -99,7 +110,7 @@ pub(super) fn judge_levels(
     Ok(results)
 }
 
-fn view(level: usize, (seeds, seed): (u64, u64), problem: Option<&Problem>) -> LevelView {
+fn view(level: usize, Tried { features, seeds, last_seed }: Tried, problem: Option<&Problem>) -> LevelView {
     let reason = problem.map(|problem| match problem {
         Problem::Broken(found) => format!("{}: {}", found.broken.promise.name(), found.broken.says),
         Problem::Trouble(failure, trouble) => match trouble::last_line(trouble) {
@@ -108,31 +119,34 @@ fn view(level: usize, (seeds, seed): (u64, u64), problem: Option<&Problem>) -> L
         },
     });
     let (verdict, points) = if problem.is_some() { ("failed", 0) } else { ("passed", 1) };
-    LevelView { level, title: title(level), verdict, seeds, points, seed: problem.map(|_| seed), reason }
+    let seed = problem.map(|_| last_seed);
+    LevelView { level, title: title(level), features: features.names(), verdict, seeds, points, seed, reason }
 }
 
 fn print_level(context: &Context, arguments: &Args, view: &LevelView) -> Result<(), Failure> {
-    let LevelView { level, title, verdict, seed, reason, .. } = view;
+    let LevelView { level, title, features, verdict, seed, reason, .. } = view;
     if !context.printer.is_table() {
         return Ok(());
     }
-    context.printer.line(format_args!("level {level}  {verdict}  {title}"))?;
+    let combined = if features.len() > 1 { format!(": {}", features.join(", ")) } else { String::new() };
+    context.printer.line(format_args!("level {level}  {verdict}  {title}{combined}"))?;
     if let (true, Some(seed), Some(reason)) = (arguments.keep_going, seed, reason) {
         context.printer.line_with("         ", &format!("seed {seed}: {reason}"))?;
     }
     context.printer.flush()
 }
 
-/// The first failure of a level, if there is one; `last` becomes the number of seeds that were run, and the last seed.
+/// The first failure of a level, if there is one.
 fn judge_level(
     children: &mut Children<'_>,
     arguments: &Args,
     level: usize,
-    last: &mut (u64, u64),
+    tried: &mut Tried,
 ) -> Result<Option<FailingRun>, Trouble> {
+    tried.features = Features::offered(level, |plan| passes(children, plan))?;
     for seed in seeds(arguments, level) {
-        *last = (last.0 + 1, seed);
-        for plan in Plan::all(level, seed) {
+        (tried.seeds, tried.last_seed) = (tried.seeds + 1, seed);
+        for plan in Plan::all(level, tried.features, seed) {
             let report = raftctl_judge::run(children, &plan, false)?;
             if report.broken.is_some() {
                 return shorten(children, arguments, &plan, report).map(Some);
@@ -140,6 +154,18 @@ fn judge_level(
         }
     }
     Ok(None)
+}
+
+/// A program may exit or print anything when it meets a feature that it lacks.
+fn passes(children: &mut Children<'_>, plan: &Plan) -> Result<bool, Trouble> {
+    match raftctl_judge::run(children, plan, false) {
+        Ok(report) => Ok(report.broken.is_none()),
+        Err(trouble) if matches!(trouble.kind, TroubleKind::Interrupted | TroubleKind::OutOfTime) => Err(trouble),
+        Err(_) => {
+            children.renew();
+            Ok(false)
+        }
+    }
 }
 
 fn seeds(arguments: &Args, level: usize) -> impl Iterator<Item = u64> {

@@ -1,4 +1,4 @@
-//! Derives from a trace what each node knew before and after each of its turns. It uses only that node's own lines.
+//! Derives from a trace what each node knew before and after each of its turns.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -49,7 +49,8 @@ pub(super) struct Knowledge {
     pub wake_at: Option<u64>,
     /// Time at which `wake_at` last changed.
     pub timer_set_at: u64,
-    initial_members: BTreeSet<usize>,
+    /// The members before the first entry of the log.
+    first_members: BTreeSet<usize>,
     pub this_term: TermKnowledge,
 }
 
@@ -78,10 +79,15 @@ pub(super) struct Follower {
 /// Parses the turns up to the first one that breaks the protocol.
 pub(super) fn steps(turns: &[Turn]) -> Vec<Step> {
     let mut nodes: BTreeMap<usize, Rc<Knowledge>> = BTreeMap::new();
+    // The members in each snapshot, by its last index. Its `data` is opaque, so they come from the node that took it.
+    let mut in_snapshots: BTreeMap<u64, BTreeSet<usize>> = BTreeMap::new();
     let step = |(number, turn): (usize, &Turn)| {
         let known = nodes.entry(turn.node).or_default();
         let mut step = Step::parse(number, turn, known)?;
-        *known = Rc::new(step.outcome());
+        let mut outcome = step.outcome();
+        let end = outcome.stored.snapshot_end();
+        outcome.first_members.clone_from(in_snapshots.entry(end).or_insert_with(|| step.members_up_to(end)));
+        *known = Rc::new(outcome);
         step.after = Rc::clone(known);
         Some(step)
     };
@@ -111,6 +117,16 @@ impl Step {
         let outputs =
             turn.output.lines().map(|text| protocol::read(text, node, NODES_MAX).ok()).collect::<Option<_>>()?;
         Some(Step { number, node, time, random, input, outputs, after: Rc::clone(&before), before })
+    }
+
+    /// The members by the entries up to `end` that the node had before this turn, or has received in it.
+    fn members_up_to(&self, end: u64) -> BTreeSet<usize> {
+        let mut log: BTreeMap<u64, &Entry> = self.before.indexes().zip(&self.before.stored.log).collect();
+        if let Some(Message::AppendEntries { prev_log_index, entries, .. }) = self.heard_current() {
+            log.extend((prev_log_index + 1..).zip(entries));
+        }
+        let newest = log.range(..=end).rev().find_map(|(_, entry)| protocol::members(&entry.command));
+        newest.unwrap_or_else(|| self.before.first_members.clone())
     }
 
     fn outcome(&self) -> Knowledge {
@@ -235,7 +251,7 @@ impl Knowledge {
         });
         let stored = Rc::new(Stored::deserialize(stored).ok()?);
         let count = init["members"].as_array().map_or(init["peers"].as_array()?.len() + 1, Vec::len);
-        Some(Knowledge { started, stored, initial_members: (0..count).collect(), ..Knowledge::default() })
+        Some(Knowledge { started, stored, first_members: (0..count).collect(), ..Knowledge::default() })
     }
 
     pub fn term(&self) -> u64 {
@@ -274,7 +290,7 @@ impl Knowledge {
 
     pub fn members(&self) -> BTreeSet<usize> {
         let newest = self.stored.log.iter().rev().find_map(|entry| protocol::members(&entry.command));
-        newest.unwrap_or_else(|| self.initial_members.clone())
+        newest.unwrap_or_else(|| self.first_members.clone())
     }
 }
 

@@ -85,6 +85,7 @@ const NEWEST_TERM: Text = Text {
         (1, "A handler returns before it compares the terms."),
         (1, "The new term is not stored."),
         (1, "A request of an older term is granted or accepted."),
+        (1, "A message carries another term than `currentTerm`, such as that of an entry."),
         (1, "A candidate adopts the term, but stays a candidate."),
     ],
 };
@@ -109,6 +110,7 @@ const MAJORITY: Text = Text {
         (1, "A leader adopts a newer term without becoming a follower."),
         (3, "A duplicated reply counts twice. Keep a set of voters."),
         (10, "The members are not those of the newest `members` entry that is in the log now."),
+        (11, "A snapshot lacks the members as of its last entry, or they are not loaded from it."),
     ],
 };
 
@@ -196,9 +198,12 @@ const CLIENTS: Text = Text {
         (4, "Followers do not apply entries, or the state machine is not rebuilt after a restart."),
         (4, "Waiting clients are found by log index, although another entry has taken that index."),
         (7, "A retried command is applied again. Check its `id` when you apply it."),
+        (7, "The ids of applied commands expire, although a retry may come at any time."),
         (8, "The state machine is not restored from the snapshot."),
         (9, "A read counts replies to heartbeats that were sent before it arrived."),
         (9, "A new leader reads before it has committed an entry of its own term."),
+        (9, "A node votes just after a restart, although its leader may still have a lease."),
+        (11, "A snapshot lacks the ids of the applied commands."),
     ],
 };
 
@@ -225,6 +230,7 @@ const PROGRESS: Text = Text {
         (3, "`nextIndex` does not fall after a refusal, or does not rise after a success."),
         (4, "`matchIndex` is not reset to 0 after each election, or a reply of an older term raises it."),
         (4, "A voter refuses a log that equals its own, or resets its timer when it refuses."),
+        (4, "A backoff or a window grows during a long outage, and is not reset after it."),
         (5, "After a long conflict, the hint in a refusal is not below `prevLogIndex`, and the leader follows it."),
         (5, "A follower does not reset its timer when it refuses entries, so its elections interrupt a long repair."),
         (8, "The leader sends no InstallSnapshot to a follower that needs compacted entries."),

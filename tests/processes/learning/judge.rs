@@ -65,8 +65,9 @@ fn the_finished_example_passes_every_level() {
 #[ignore = "thorough"]
 fn the_finished_example_with_more_passes_all_levels_there_are() {
     let Some([node, file]) = example_with_more() else { return };
-    let ran = judge(&Home::new(), &["--up-to", "10", "--seeds", SEEDS], &[&node, &file]);
-    assert_eq!((ran.exit, ran.stdout.matches("passed").count()), (0, 10), "{ran:?}");
+    let ran = judge(&Home::new(), &["--up-to", "11", "--seeds", SEEDS], &[&node, &file]);
+    assert_eq!((ran.exit, ran.stdout.matches("passed").count()), (0, 11), "{ran:?}");
+    assert!(ran.stdout.ends_with("together: retries, snapshots, reads, members\n"), "{ran:?}");
 }
 
 #[test]
@@ -138,6 +139,19 @@ fn a_write_that_comes_twice_is_done_once_at_level_7() {
     fs::write(&file, with_swaps(&example("raft.py"), &ONCE)).expect("it can be written");
     let once = judge(&home, &["--level", "7", "--seeds", SEEDS], &[&python, text(&file)]);
     assert_eq!(once.exit, 0, "{once:?}");
+}
+
+#[test]
+#[ignore = "thorough"]
+fn level_11_combines_the_features_that_a_program_offers_and_needs_two() {
+    let (Some(python), Some([node, file])) = (python(), example_with_more()) else { return };
+    let home = Home::new();
+    let without_members = ("function command({ command }) {", "function command({ command }) {\n  command.key.length;");
+    let program = with_swaps(Path::new(&file), &[("if (!volatile.answers.has(id)) {", "{"), without_members]);
+    let ran = judge(&home, &["--level", "11", "--seeds", "2"], &[&node, "-e", &program]);
+    assert_eq!(ran.stdout, "level 11  passed  these features together: snapshots, reads\n", "{ran:?}");
+    let ran = judge(&home, &["--level", "11"], &[&python, text(&example("raft.py"))]);
+    assert!(ran.exit == 5 && ran.stdout.starts_with("level 11  failed"), "{ran:?}");
 }
 
 /// Programs that hang, do nothing, do not start or are missing do not prevent the others from being judged.

@@ -149,7 +149,7 @@ fn the_next_hint_keeps_the_time_limit_and_hides_the_secret() {
 #[test]
 fn the_walkthrough_quotes_failures_of_planted_mistakes() {
     let table = read("tests/processes/learning/judge/found.md");
-    for level in [3, 4, 5, 6, 7, 8, 10] {
+    for level in [3, 4, 5, 6, 7, 8, 10, 11] {
         assert_quoted(level, &table);
     }
 }
@@ -190,7 +190,7 @@ impl Programs for Nodes {
 #[test]
 #[ignore = "thorough"]
 fn hints_blame_no_decision_of_the_finished_examples() {
-    for (program, file, levels) in [("python3", "python/raft.py", 6), ("node", "javascript/raft.js", 10)] {
+    for (program, file, levels) in [("python3", "python/raft.py", 6), ("node", "javascript/raft.js", 11)] {
         if !has_program(program) {
             continue;
         }

@@ -157,3 +157,20 @@ pub const SNAPSHOT_PAUSE: Variant = Variant {
   // What the follower needs"#,
     )],
 };
+
+/// A reply or a timeout frees the window. It replaces `BATCHES`, so it is not among the `EXTENSIONS`.
+pub const WINDOW: Variant = Variant {
+    what: "at most 128 entries in flight",
+    swaps: &[
+        ("match: 0, round: 0 }", "match: 0, round: 0, inFlight: 0 }"),
+        (
+            "function replicateTo(peer) {\n",
+            "function replicateTo(peer) {\n  if (now >= follower(peer).reservedAt + HEARTBEAT) follower(peer).inFlight = 0;\n  if (follower(peer).inFlight >= 128) return;\n",
+        ),
+        (
+            "entriesFrom(prevLogIndex + 1);",
+            "entriesFrom(prevLogIndex + 1).slice(0, 128 - follower(peer).inFlight);\n  follower(peer).inFlight += entries.length;\n  follower(peer).reservedAt = now;",
+        ),
+        ("const known = follower(from);", "const known = follower(from);\n  known.inFlight = 0;"),
+    ],
+};

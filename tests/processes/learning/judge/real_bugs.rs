@@ -4,7 +4,7 @@
 //! raftctl's own core.
 
 use super::extensions::{
-    BATCHES, CHECK_QUORUM, CONFLICT_HINTS, LEASES, PRE_VOTE, PROBES, SHARED_ROUNDS, SNAPSHOT_PAUSE,
+    BATCHES, CHECK_QUORUM, CONFLICT_HINTS, LEASES, PRE_VOTE, PROBES, SHARED_ROUNDS, SNAPSHOT_PAUSE, WINDOW,
 };
 use super::variants::Variant;
 
@@ -71,6 +71,21 @@ pub const REAL_BUGS: &[RealBug] = &[
         swaps: &[(" && termAt(prevLogIndex + 1 + at) !== entry.term", "")],
     },
     RealBug {
+        what: "counts a late pre-vote as a vote",
+        source: "canonical/raft#196",
+        level: 3,
+        extensions: &[PRE_VOTE],
+        swaps: &[
+            ("{ isGranted: isComplete &&", "{ nextTerm: term + 1, isGranted: isComplete &&"),
+            ("{ term, last, isGranted }) {", "{ term, last, isGranted, nextTerm }) {"),
+            (
+                "  else if (isGranted && volatile.preVotes",
+                r#"  else if (volatile.role === "candidate") countVote({ from, term: nextTerm, voteGranted: isGranted });
+  else if (isGranted && volatile.preVotes"#,
+            ),
+        ],
+    },
+    RealBug {
         what: "adopts the lower commit index of a new leader",
         source: "bakwc/PySyncObj#166",
         level: 4,
@@ -87,6 +102,13 @@ pub const REAL_BUGS: &[RealBug] = &[
         level: 4,
         extensions: &[],
         swaps: &[("stored = { currentTerm, votedFor,", "stored = { currentTerm: 0, votedFor: null,")],
+    },
+    RealBug {
+        what: "lost appends use up a follower's window for ever",
+        source: "matrixarkai/TemporalStore#114",
+        level: 4,
+        extensions: &[PRE_VOTE, WINDOW],
+        swaps: &[("  if (now >= follower(peer).reservedAt + HEARTBEAT) follower(peer).inFlight = 0;\n", "")],
     },
     RealBug {
         what: "commits an old entry before its no-op entry has a majority",
@@ -231,6 +253,20 @@ pub const REAL_BUGS: &[RealBug] = &[
         ],
     },
     RealBug {
+        what: "forgets a command after 60 s, although its client still repeats it",
+        source: "apache/ratis#915",
+        level: 7,
+        extensions: &[],
+        swaps: &[
+            (
+                "if (!volatile.answers.has(id)) {",
+                "if (!volatile.answers.has(id) || now >= volatile.answers.get(id) + 60_000) {",
+            ),
+            ("volatile.answers.set(id, null);", "volatile.answers.set(id, now);"),
+            ("return volatile.answers.get(id);", "return null;"),
+        ],
+    },
+    RealBug {
         what: "appends compacted entries again if `prevLogIndex` is 0",
         source: "RedisLabs/raft#49",
         level: 8,
@@ -354,6 +390,32 @@ pub const REAL_BUGS: &[RealBug] = &[
         swaps: &[("    restore();\n  }", "    volatile.state = new Map(data.state);\n  }")],
     },
     RealBug {
+        what: "sends `prevLogTerm` 0 for a compacted entry, and a follower does not check term 0",
+        source: "atomix/atomix#1036",
+        level: 8,
+        extensions: &[],
+        swaps: &[
+            ("const prevLogTerm = termAt(prevLogIndex);", "const prevLogTerm = entryAt(prevLogIndex)?.term ?? 0;"),
+            (
+                "termAt(prevLogIndex) !== prevLogTerm",
+                "(prevLogTerm === 0 ? prevLogIndex > lastIndex() : termAt(prevLogIndex) !== prevLogTerm)",
+            ),
+        ],
+    },
+    RealBug {
+        what: "does not campaign after it has installed a snapshot, until it hears of a newer term",
+        source: "seaweedfs/seaweedfs#6067",
+        level: 8,
+        extensions: &[],
+        swaps: &[
+            ("    restore();\n  }", "    restore();\n    volatile.snapshotTerm = term;\n  }"),
+            (
+                "  else if (members().includes(self)",
+                "  else if (volatile.snapshotTerm === stored.currentTerm) restartElectionTimer();\n  else if (members().includes(self)",
+            ),
+        ],
+    },
+    RealBug {
         what: "a new leader reads at its outdated commit index",
         source: "etcd-io/etcd#7331",
         level: 9,
@@ -389,6 +451,13 @@ pub const REAL_BUGS: &[RealBug] = &[
         level: 9,
         extensions: &[LEASES],
         swaps: &[("now < volatile?.promisedAt + 150", "false")],
+    },
+    RealBug {
+        what: "a restart forgets the promise behind its leader's lease",
+        source: "tikv/tikv#15035",
+        level: 9,
+        extensions: &[LEASES],
+        swaps: &[("promisedAt: now,", "promisedAt: -Infinity,")],
     },
     RealBug {
         what: "changes the members before it has committed an entry of its term",
@@ -462,5 +531,22 @@ const members = () => stored.log.filter(isKnown).findLast(isChange)",
   else handlers[message.type](message);"#,
             ),
         ],
+    },
+    RealBug {
+        what: "recognises a retry only while the first attempt is in its log",
+        source: "KanishJebaMathewM/Truxify#15677",
+        level: 11,
+        extensions: &[],
+        swaps: &[("  const data = {", "  volatile.answers.clear();\n  const data = {")],
+    },
+    RealBug {
+        what: "keeps its old members when it installs a snapshot",
+        source: "apache/ratis#253",
+        level: 11,
+        extensions: &[],
+        swaps: &[(
+            "    // What follows the snapshot stays",
+            "    if (termAt(lastIncludedIndex) !== lastIncludedTerm) data = { ...data, members: members() };\n    // What follows the snapshot stays",
+        )],
     },
 ];

@@ -7,9 +7,9 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
-use raftctl_judge::{BONUS, Complaint, LEVELS, Plan, Programs, Take, run};
+use raftctl_judge::{BONUS, Complaint, Features, LEVELS, Plan, Programs, Take, run};
 
-use super::extensions::EXTENSIONS;
+use super::extensions::{EXTENSIONS, WINDOW};
 use super::mistakes::{MISTAKES, MISTAKES_IN_MORE};
 use super::rare_mistakes::{RARE_MISTAKES, RARE_MISTAKES_IN_MORE};
 use super::real_bugs::{REAL_BUGS, RealBug};
@@ -102,9 +102,10 @@ fn requested_seeds() -> Option<u64> {
 }
 
 /// The plans of a level, each with its place as the table shows it.
-fn plans(level: usize, seeds: u64) -> impl Iterator<Item = (String, Plan)> {
-    let numbered = (1..=seeds).flat_map(move |seed| (1..).zip(Plan::all(level, seed)));
-    numbered.map(move |(number, plan)| (format!("{level}, {}, {number}", plan.seed), plan))
+fn plans(level: usize, seeds: u64) -> impl DoubleEndedIterator<Item = (String, Plan)> {
+    let numbered =
+        (1..=seeds).flat_map(move |seed| Plan::all(level, Features::of(level), seed).into_iter().enumerate());
+    numbered.map(move |(at, plan)| (format!("{level}, {}, {}", plan.seed, at + 1), plan))
 }
 
 /// The row of a mistake. The run that `table` names comes first, so there is a search only if that run passes.
@@ -182,7 +183,7 @@ fn correct_rafts_with_extensions_pass() {
     let Some([node, more]) = example_with_more() else { return };
     let mut combinations = vec![EXTENSIONS];
     if requested_seeds().is_some() {
-        combinations.push(&[]);
+        combinations.extend([&[][..], &[WINDOW]]);
         combinations.extend(EXTENSIONS.chunks(1));
     }
     for extensions in combinations {
@@ -191,8 +192,12 @@ fn correct_rafts_with_extensions_pass() {
         let levels = 1..=LEVELS.len() + BONUS.len();
         let chosen: Vec<(String, Plan)> = match requested_seeds() {
             Some(seeds) => levels.flat_map(|level| plans(level, seeds)).collect(),
-            // At level 5, an even seed ends with a long conflict, and seed 8 with the cheapest one.
-            None => levels.map(|level| plans(level, 11)).chain([plans(5, 8)]).filter_map(Iterator::last).collect(),
+            // At level 5, an even seed has a long conflict before its last run, and seed 8 has the cheapest one.
+            None => {
+                let long_conflict = plans(5, 8).rev().nth(1);
+                let last_ones = |level| plans(level, 11).rev().take(3);
+                levels.flat_map(last_ones).chain(long_conflict).collect()
+            }
         };
         for (place, plan) in chosen {
             assert_eq!(nodes.finding(&plan), None, "{names:?}: level, seed and run {place}");
