@@ -38,6 +38,8 @@ struct Occurrence {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Happening {
     Did(String),
+    /// A step of ordinary replication: a stored or committed entry, or an answer.
+    Replicated(String),
     Request(String),
     /// Asked for votes, from one term to another.
     Campaign(u64, u64),
@@ -70,6 +72,11 @@ impl Account {
     /// Adds an act of a node; `did` continues the sentence after its name.
     pub fn does(&mut self, at_ms: u64, node: usize, did: String) {
         self.add(at_ms, node, Happening::Did(did));
+    }
+
+    /// As `does`, for a step of ordinary replication.
+    pub fn replicates(&mut self, at_ms: u64, node: usize, did: String) {
+        self.add(at_ms, node, Happening::Replicated(did));
     }
 
     pub fn votes(&mut self, at_ms: u64, node: usize, candidate: usize, term: u64) {
@@ -118,24 +125,32 @@ impl Account {
             }
             _ => true,
         });
-        self.0.push(Occurrence { at_ms, nodes: vec![node], what: Happening::Elected { term, votes } });
+        // A leader stores its first entry before its `done` shows the election.
+        let in_turn = self.0.iter().rev().take_while(|one| {
+            one.at_ms == at_ms && one.nodes == [node] && matches!(one.what, Happening::Replicated(_))
+        });
+        let place = self.0.len() - in_turn.count();
+        self.0.insert(place, Occurrence { at_ms, nodes: vec![node], what: Happening::Elected { term, votes } });
     }
 
-    /// The present end of the account, for `sum_up`.
+    /// The present end of the account, for `leave_out`.
     pub fn mark(&self) -> usize {
         self.0.len()
     }
 
-    /// Replaces the requests and acts since `mark` with one sentence. Elections stay.
-    pub fn sum_up(&mut self, mark: usize, at_ms: u64, says: String) {
+    /// Removes the requests and acts since `mark`, so that one sentence can replace them. Elections stay.
+    pub fn leave_out(&mut self, mark: usize) {
         // An election may have removed earlier lines.
         let since = self.0.split_off(mark.min(self.0.len()));
-        self.happens(at_ms, says);
-        self.0.extend(since.into_iter().filter(|one| !matches!(one.what, Happening::Did(_) | Happening::Request(_))));
+        let is_left_out =
+            |what: &Happening| matches!(what, Happening::Did(_) | Happening::Replicated(_) | Happening::Request(_));
+        self.0.extend(since.into_iter().filter(|one| !is_left_out(&one.what)));
     }
 
     fn add(&mut self, at_ms: u64, node: usize, what: Happening) {
-        let mut recent = self.0.iter_mut().rev().take(LINES_BACK);
+        // The acts of one node stay in their order.
+        let last_own = self.0.iter().rposition(|occurrence| occurrence.nodes.contains(&node)).unwrap_or_default();
+        let mut recent = self.0[last_own..].iter_mut().rev().take(LINES_BACK);
         let same = recent.find(|occurrence| {
             occurrence.what == what && !occurrence.nodes.is_empty() && occurrence.at_ms + TOGETHER_MS >= at_ms
         });
@@ -146,18 +161,22 @@ impl Account {
         }
     }
 
-    /// All lines. A long account loses its oldest votes and requests first, and then its middle.
+    /// All lines. A long account loses its oldest votes and requests first, then ordinary replication, and then its middle.
     pub fn lines(&self) -> Vec<Line> {
         if self.0.len() <= LINES_MAX {
             return self.0.iter().map(Occurrence::line).collect();
         }
         let left_out = self.0.len() - LINES_MAX + 1;
-        let routine: Vec<usize> =
-            (0..self.0.len() - LAST_LINES).filter(|at| self.0[*at].is_routine()).take(left_out).collect();
+        let early = 0..self.0.len() - LAST_LINES;
+        let mut routine: Vec<usize> = early.clone().filter(|at| self.0[*at].is_routine()).take(left_out).collect();
+        let what = if routine.len() == left_out { "votes and requests" } else { "requests, entries and answers" };
+        let replicated = early.filter(|at| matches!(self.0[*at].what, Happening::Replicated(_)));
+        routine.extend(replicated.take(left_out - routine.len()));
+        routine.sort_unstable();
         let kept = (0..self.0.len()).filter(|at| !routine.contains(at));
         let mut lines: Vec<Line> = kept.map(|at| self.0[at].line()).collect();
         let (gap, says) = match left_out - routine.len() {
-            0 => (routine[0]..routine[0], format!("… {left_out} votes and requests are left out from here on …")),
+            0 => (routine[0]..routine[0], format!("… {left_out} {what} are left out from here on …")),
             more => (FIRST_LINES..FIRST_LINES + more, format!("… {left_out} more steps …")),
         };
         let at_ms = lines[gap.start].at_ms;
@@ -169,12 +188,12 @@ impl Account {
 impl Occurrence {
     /// Whether other lines show its outcome: a leader, or a stored entry.
     fn is_routine(&self) -> bool {
-        !matches!(self.what, Happening::Did(_) | Happening::Elected { .. })
+        !matches!(self.what, Happening::Did(_) | Happening::Replicated(_) | Happening::Elected { .. })
     }
 
     fn line(&self) -> Line {
         let did = match &self.what {
-            Happening::Did(did) | Happening::Request(did) => did.clone(),
+            Happening::Did(did) | Happening::Replicated(did) | Happening::Request(did) => did.clone(),
             Happening::Campaign(first, last) if first == last => format!("asked for votes in term {first}"),
             Happening::Campaign(first, last) => format!("asked for votes in each term from {first} to {last}"),
             Happening::Unheard => "asked for votes, and the requests got lost".to_owned(),
@@ -199,6 +218,30 @@ fn plural(votes: usize) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn shared_lines_keep_the_order_of_each_node() {
+        let mut account = Account::default();
+        account.replicates(0, 0, "stored 1".into());
+        account.elected(0, 0, 1, vec![1]);
+        account.replicates(0, 0, "stored 2".into());
+        account.replicates(5, 1, "dropped 1".into());
+        account.replicates(5, 1, "stored 2".into());
+        let lines: Vec<String> = account.lines().into_iter().map(|line| line.says).collect();
+        let elected = "n1 became leader of term 1 with the vote of n2";
+        assert_eq!(lines, [elected, "n1 stored 1", "n1 stored 2", "n2 dropped 1", "n2 stored 2"]);
+    }
+
+    #[test]
+    fn a_fault_in_the_middle_outlasts_ordinary_replication() {
+        let mut account = Account::default();
+        for at in 0..60 {
+            let add = if at == 30 { Account::does } else { Account::replicates };
+            add(&mut account, at * 100, 0, format!("step {at}"));
+        }
+        let lines = account.lines();
+        assert!(lines.len() == LINES_MAX && lines.iter().any(|line| line.says == "n1 step 30"), "{lines:?}");
+    }
 
     fn says(account: &Account) -> Vec<String> {
         account.lines().into_iter().map(|line| line.says).collect()
@@ -241,8 +284,9 @@ mod tests {
         account.requests(1, "asked".into());
         account.campaigns(2, 1, 2);
         account.does(3, 0, "stored entry 1".into());
-        account.sum_up(mark, 1, "clients wrote".into());
-        assert_eq!(says(&account), ["n1 was cut off", "clients wrote", "n2 asked for votes in term 2"]);
+        account.leave_out(mark);
+        account.happens(3, "clients wrote".into());
+        assert_eq!(says(&account), ["n1 was cut off", "n2 asked for votes in term 2", "clients wrote"]);
     }
 
     #[test]

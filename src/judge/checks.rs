@@ -28,7 +28,7 @@ promises! {
         "After a crash at this moment, the node would not know what it has promised.";
     TermsRise = "terms never fall", "§5.1", "I6", "In an old term, the node could vote a second time.";
     NewestTerm = "the newest term counts", "§5.1", "R7",
-        "A node that ignores a newer term continues in one that is over.";
+        "Nodes then act in a term that is over.";
     OneVote = "one vote in each term", "§5.2", "I7",
         "Two candidates could both get a majority, and lead the same term.";
     Majority = "a majority elects the leader", "§5.2", "I1",
@@ -426,13 +426,7 @@ impl Checks {
         };
         // The other reports would claim that the sender acts in that term.
         hold(checked.is_ok() || term >= present, Promise::NewestTerm, || {
-            let led = self.leader_of(term).map(|leader| format!(", which {} has led", name(leader)));
-            format!(
-                "{} is in term {present}, and sends {} {request} of term {term}{}",
-                name(at),
-                name(to),
-                led.unwrap_or_default()
-            )
+            format!("{} is in term {present}, and sends {} {request} of term {term}", name(at), name(to))
         })?;
         checked
     }
@@ -712,7 +706,7 @@ mod tests {
         };
         let (promise, says) = broken(checks.says(&members, 1, 0, &outdated, None));
         assert_eq!(promise, Promise::NewestTerm);
-        assert_eq!(says, "n2 is in term 4, and sends n1 an AppendEntries of term 1, which n3 has led");
+        assert_eq!(says, "n2 is in term 4, and sends n1 an AppendEntries of term 1");
         assert_eq!(broken(checks.leads(&members, 0, 1)).1, "n1 leads term 1, which n3 has led");
         members[2].role = Role::Leader;
         assert_eq!(broken(checks.leads(&members, 0, 1)).1, "n3 and n1 both lead term 1");

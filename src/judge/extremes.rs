@@ -12,8 +12,8 @@ use super::plan::Fate::{Late, Lost};
 use super::plan::MessageKind::{Acknowledgement, Entries, Heartbeat, Refusal, Snapshot, Vote, VoteRequest};
 use super::plan::Minority::{CutOff, Down, Slow, Unheard};
 use super::plan::PlanStep::{
-    Add, Ask, AskAgain, AwaitAnswers, AwaitCampaign, AwaitCommit, AwaitLeader, Catch, CrashAll, CrashStoring, Fill,
-    GiveUp, Heal, Impair, ReadBack, Remove, Replay, RequireLeader, RequireRecovery, Restart, Start, Storm, Wait,
+    Add, Ask, AskAgain, AwaitAnswers, AwaitCampaign, AwaitCommit, AwaitLeader, Blackout, Catch, CrashAll, CrashStoring,
+    Fill, GiveUp, Heal, Impair, ReadBack, Remove, Replay, RequireLeader, RequireRecovery, Restart, Start, Wait,
 };
 use super::plan::Who::{Follower, Isolated, LastLeader, Leader, Node};
 use super::plan::{Group, Minority, PlanStep, Sent, has_crashes, has_cuts};
@@ -181,7 +181,7 @@ impl Draft<'_> {
         if has_crashes(self.level) && self.rng.below(4) > 0 {
             self.steps.push(Restart(LastLeader));
         } else {
-            self.steps.extend([Storm { percent: 100, ms: BLACKOUT_MS }, Wait(BLACKOUT_MS)]);
+            self.steps.push(Blackout(BLACKOUT_MS));
         }
     }
 

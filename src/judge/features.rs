@@ -32,10 +32,7 @@ impl Features {
         Features { retries, snapshots, reads, members }
     }
 
-    /// The features of a level for one program. `passes` runs a plan with that program.
-    ///
-    /// With fewer than two there is nothing to combine. The level then uses all, so that it fails and shows what is
-    /// missing.
+    /// The features of a level that a program offers. `passes` runs a plan with that program.
     ///
     /// # Errors
     /// Those of `passes`.
@@ -46,13 +43,19 @@ impl Features {
         let mut offers = |level| {
             (1..=TRIAL_SEEDS).try_fold(true, |has_passed, seed| Ok(has_passed && passes(&Plan::of(level, seed))?))
         };
-        let offered = Features {
+        Ok(Features {
             retries: offers(RETRIES)?,
             snapshots: offers(SNAPSHOTS)?,
             reads: offers(READS)?,
             members: offers(MEMBERS)?,
-        };
-        Ok(if offered.names().len() < 2 { Features::of(level) } else { offered })
+        })
+    }
+
+    /// The features that a level uses if a program offers these. With fewer than two there is nothing to combine. The
+    /// last level then uses all, so that it fails and shows what is missing.
+    #[must_use]
+    pub fn used_at(self, level: usize) -> Features {
+        if self.names().len() < 2 { Features::of(level) } else { self }
     }
 
     pub fn names(self) -> Vec<&'static str> {
@@ -67,7 +70,7 @@ mod tests {
     use super::*;
 
     fn offered(level: usize, passed: &[usize]) -> Vec<&'static str> {
-        Features::offered(level, |plan| Ok::<_, ()>(passed.contains(&plan.level))).unwrap().names()
+        Features::offered(level, |plan| Ok::<_, ()>(passed.contains(&plan.level))).unwrap().used_at(level).names()
     }
 
     #[test]

@@ -131,6 +131,10 @@ pub(super) enum PlanStep {
     /// Crash this node. It stays down until the next crash, or until `Start`.
     Crash(Who),
     CrashAll,
+    /// Crash all nodes, and wait this number of milliseconds.
+    Shutdown(u64),
+    /// Lose all messages for this number of milliseconds, and wait until that is over.
+    Blackout(u64),
     /// Start all nodes that are down.
     Start,
     /// Crash this node, and start it again at once.
@@ -387,10 +391,11 @@ impl Plan {
     fn timed(&self) -> Vec<Plan> {
         let (sizes, outage): (&[usize], Option<usize>) = match self.level {
             3 => (&[], None),
-            4 | 5 => (&[3], Some(3)),
-            RETRIES => (&[3], Some(3)),
+            4 | RETRIES => (&[3], Some(3)),
+            5 => (&[3], None),
+            6 => (&[5], Some(5)),
             SNAPSHOTS | READS => (&[3; 2], None),
-            6 | MEMBERS => (&[5], None),
+            MEMBERS => (&[5], None),
             _ => (&[3, 3, 3, 5, 5, 5], Some(3)),
         };
         let outage = outage.filter(|_| self.seed.is_multiple_of(OUTAGE_EVERY));

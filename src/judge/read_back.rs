@@ -51,13 +51,14 @@ impl JudgedCluster<'_> {
         let mut nodes: Vec<usize> = (0..self.members.len()).filter(is_due).collect();
         nodes.sort_by_key(|at| Some(*at) != self.leader());
         for (place, &at) in nodes.iter().enumerate() {
-            let (since, mark) = (self.now, self.account.mark());
+            let mark = self.account.mark();
             self.hand_over(at)?;
             // The next node draws the shortest timeout during the reads already, which saves failed elections.
             self.network.campaigns = nodes.get(place + 1).map_or(Campaigns::All, |next| Campaigns::Only(*next));
             if keys.iter().try_fold(true, |is_read, key| Ok::<_, End>(is_read && self.read(at, key)?))? {
                 self.members[at].has_loaded_state = false;
-                self.account.sum_up(mark, since, format!("clients read every key from {}", name(at)));
+                self.account.leave_out(mark);
+                self.account.happens(self.now, format!("clients read every key from {}", name(at)));
             } else {
                 // Raft does not promise that a certain node leads, but the cluster must go on.
                 self.require_recovery(false)?;

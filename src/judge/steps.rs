@@ -79,7 +79,7 @@ impl JudgedCluster<'_> {
     }
 
     fn find(&self, who: Who) -> Option<usize> {
-        match who {
+        let found = match who {
             Who::Leader => self.leader(),
             Who::LastLeader => self.last_leader(),
             Who::Follower => {
@@ -95,7 +95,8 @@ impl JudgedCluster<'_> {
             Who::Candidate => self.candidate(),
             Who::Node(at) => Some(at),
             Who::Subject => self.subject,
-        }
+        };
+        found.filter(|at| !self.removed.contains(at))
     }
 
     pub fn voters(&self) -> BTreeSet<usize> {
@@ -178,7 +179,10 @@ impl JudgedCluster<'_> {
                 }
             }
             PlanStep::CrashStoring(who) => self.next_to_crash = self.find(*who),
-            PlanStep::CrashAll => (0..self.members.len()).for_each(|at| self.crashes(at, "crashed")),
+            PlanStep::CrashAll | PlanStep::Shutdown(_) => {
+                (0..self.members.len()).for_each(|at| self.crashes(at, "crashed"))
+            }
+            PlanStep::Blackout(ms) => self.take(&PlanStep::Storm { percent: 100, ms: *ms })?,
             PlanStep::Start => self.start_all()?,
             PlanStep::Restart(who) => self.find(*who).map_or(Ok(()), |at| self.restart(at))?,
             PlanStep::CutOff(who) => self.cut_off_group(*who, 1),
@@ -207,7 +211,7 @@ impl JudgedCluster<'_> {
 
     /// Many open writes would multiply the messages of a leader that answers each reply with the next entry.
     fn fill(&mut self, at: usize, key: &'static str, count: u64) -> Result<(), End> {
-        let (since, mark) = (self.now, self.account.mark());
+        let mark = self.account.mark();
         for _ in 0..count {
             let id = self.request(at, Op::Put(key))?;
             self.wait_until(timeout(&PlanStep::AwaitAnswers), |world| {
@@ -217,7 +221,8 @@ impl JudgedCluster<'_> {
         let (it, member) = (name(at), &self.members[at]);
         let (last, commit) = (member.last(), member.commit);
         let says = format!("clients sent {it} {count} writes; it then had {last} entries, and had committed {commit}");
-        self.account.sum_up(mark, since, says);
+        self.account.leave_out(mark);
+        self.account.happens(self.now, says);
         Ok(())
     }
 
@@ -629,7 +634,7 @@ impl JudgedCluster<'_> {
 /// Longest time for which a step waits, in milliseconds.
 fn timeout(step: &PlanStep) -> u64 {
     match step {
-        PlanStep::Wait(ms) => *ms,
+        PlanStep::Wait(ms) | PlanStep::Shutdown(ms) | PlanStep::Blackout(ms) => *ms,
         PlanStep::AwaitLeader | PlanStep::AwaitCandidate | PlanStep::AwaitRivals | PlanStep::AwaitResignation(_) => {
             2_000
         }

@@ -13,9 +13,9 @@ use super::plan::MessageKind::{Acknowledgement, Entries, Snapshot, Vote, VoteReq
 use super::plan::Minority::{CutOff as Isolation, Down};
 use super::plan::Moment::{Before, Committed, Compacted, Dropped, Elected, Installed};
 use super::plan::PlanStep::{
-    Add, Ask, AskAgain, Await, AwaitAnswers, AwaitLeader, AwaitRivals, Catch, Crash, CrashAll, CrashStoring, CutOff,
-    Fill, GiveUp, Heal, Impair, LoseAnswer, ReadAllStates, ReadBack, ReadLoadedStates, Remove, RequireLeader,
-    RequireRecovery, Restart, Start, Storm, Wait,
+    Add, Ask, AskAgain, Await, AwaitAnswers, AwaitLeader, AwaitRivals, Blackout, Catch, Crash, CrashAll, CrashStoring,
+    CutOff, Fill, GiveUp, Heal, Impair, LoseAnswer, ReadAllStates, ReadBack, ReadLoadedStates, Remove, RequireLeader,
+    RequireRecovery, Restart, Shutdown, Start, Storm, Wait,
 };
 use super::plan::Who::{Follower, Isolated, LastLeader, Leader, Subject};
 use super::plan::{Group, LOG_MAX, Moment, PlanStep, has_crashes, has_cuts};
@@ -55,9 +55,7 @@ pub(super) fn at_events(level: usize, features: Features, rng: &mut SeededRng) -
 pub(super) fn with_outages(level: usize, features: Features, rng: &mut SeededRng) -> Vec<PlanStep> {
     let mut draft = Draft::new(level, features, rng);
     draft.round(Draft::outage, ReadAllStates);
-    if has_crashes(level) {
-        draft.round(Draft::shutdown, ReadLoadedStates);
-    }
+    draft.round(Draft::shutdown, ReadLoadedStates);
     draft.steps
 }
 
@@ -209,14 +207,14 @@ impl<'a> Draft<'a> {
         self.write(1);
         self.add([AwaitAnswers]);
         if has_cuts(self.level) {
-            self.add([Storm { percent: 100, ms }]);
+            self.write(1);
+            // A leader would not back off, and could end the outage for the others. It also wakes far more often.
+            self.add([Restart(LastLeader), Blackout(ms)]);
         } else {
             self.take_away(Group::Followers);
+            self.write(1);
+            self.add([Wait(ms)]);
         }
-        self.write(1);
-        // Followers have the sessions too, and wake far less often than a leader.
-        self.add(self.features.retries.then_some(Crash(LastLeader)));
-        self.add([Wait(ms)]);
     }
 
     /// All nodes are down for long. Before that, many writes may push a session out of a table.
@@ -225,6 +223,6 @@ impl<'a> Draft<'a> {
             let count = if self.features.snapshots { WRITES_BEFORE_RETRY_WITH_SNAPSHOTS } else { WRITES_BEFORE_RETRY };
             self.add([Fill(Leader, KEYS[2], count)]);
         }
-        self.add([CrashAll, Wait(SHUTDOWN_MS)]);
+        self.add([Shutdown(SHUTDOWN_MS)]);
     }
 }

@@ -460,7 +460,7 @@ impl<'a> JudgedCluster<'a> {
             })?;
         }
         if let Some(new) = entries_after(kept, now) {
-            self.account.does(self.now, at, format!("stored {new}"));
+            self.account.replicates(self.now, at, format!("stored {new}"));
         }
         if same < before.log.len() {
             self.notice(Moment::Dropped, at);
@@ -597,7 +597,7 @@ impl<'a> JudgedCluster<'a> {
         }
         if commit > before {
             let sentence = self.members[at].entry(commit).map(|newest| format!("committed {}", entry(commit, newest)));
-            sentence.into_iter().for_each(|did| self.account.does(self.now, at, did));
+            sentence.into_iter().for_each(|did| self.account.replicates(self.now, at, did));
             self.record_event(at, |member| Event::CommitAdvanced { to: LogId::new(commit, member.term_at(commit)) });
         }
         let known = self.checks.committed();
@@ -634,7 +634,7 @@ impl<'a> JudgedCluster<'a> {
         match answer {
             NodeLine::Answer { id, value } => {
                 let heard = self.clients.answered(&self.members[at], at, id, &value, &self.checks)?;
-                heard.into_iter().for_each(|did| self.account.does(self.now, at, did));
+                heard.into_iter().for_each(|did| self.account.replicates(self.now, at, did));
             }
             NodeLine::Redirect { id, leader } => {
                 if self.clients.redirected(at, id) {

@@ -19,7 +19,7 @@ const SHRINK_ANSWERS: u32 = 6;
 pub(super) struct LevelView {
     pub level: usize,
     pub title: &'static str,
-    /// What the runs have used beyond figure 2 of the paper.
+    /// The features of this level that the program offers. Only level 11 tries them first.
     pub features: Vec<&'static str>,
     pub verdict: &'static str,
     /// Number of seeds that were run.
@@ -128,7 +128,12 @@ fn print_level(context: &Context, arguments: &Args, view: &LevelView) -> Result<
     if !context.printer.is_table() {
         return Ok(());
     }
-    let combined = if features.len() > 1 { format!(": {}", features.join(", ")) } else { String::new() };
+    let combined = match &features[..] {
+        _ if Features::of(*level).names().len() < 2 => String::new(),
+        [] => ": it needs two, and the program offers none".to_owned(),
+        [only] => format!(": it needs two, and the program offers only {only}"),
+        several => format!(": {}", several.join(", ")),
+    };
     context.printer.line(format_args!("level {level}  {verdict}  {title}{combined}"))?;
     if let (true, Some(seed), Some(reason)) = (arguments.keep_going, seed, reason) {
         context.printer.line_with("         ", &format!("seed {seed}: {reason}"))?;
@@ -146,7 +151,7 @@ fn judge_level(
     tried.features = Features::offered(level, |plan| passes(children, plan))?;
     for seed in seeds(arguments, level) {
         (tried.seeds, tried.last_seed) = (tried.seeds + 1, seed);
-        for plan in Plan::all(level, tried.features, seed) {
+        for plan in Plan::all(level, tried.features.used_at(level), seed) {
             let report = raftctl_judge::run(children, &plan, false)?;
             if report.broken.is_some() {
                 return shorten(children, arguments, &plan, report).map(Some);

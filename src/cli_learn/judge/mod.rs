@@ -55,7 +55,7 @@ write for each level, and docs/learn/judge.md describes every line.
 
 Levels: 1 a leader, 2 writes and reads, 3 lost and late messages, 4 crashes, 5 partitions, 6 all of these with five
 nodes. Only with --level or --up-to: 7 retried client commands, 8 snapshots, 9 reads that write nothing, 10 membership
-changes, 11 those of these four that the program offers, all together.
+changes, 11 all of these four that the program offers, at least two.
 
 Examples:
   raftctl judge --skeleton > raft.py

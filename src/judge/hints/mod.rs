@@ -99,12 +99,14 @@ fn before_answer(steps: &[Step]) -> Vec<(usize, String)> {
 
 fn loads_snapshot(step: &Step) -> Option<String> {
     let end = step.after.stored.snapshot_end();
-    let is_loaded = match step.input {
-        Input::Init => end > 0,
-        Input::Message { message: Message::InstallSnapshot { .. }, .. } => end > step.before.stored.snapshot_end(),
-        _ => false,
+    let loads = match step.input {
+        Input::Init if end > 0 => "restarts with",
+        Input::Message { message: Message::InstallSnapshot { .. }, .. } if end > step.before.stored.snapshot_end() => {
+            "gets"
+        }
+        _ => return None,
     };
-    is_loaded.then(|| format!("gets a snapshot up to entry {end}. Its state machine must continue from `data`"))
+    Some(format!("{loads} a snapshot up to entry {end}. Its state machine must continue from `data`"))
 }
 
 fn drops_entry(step: &Step) -> Option<String> {

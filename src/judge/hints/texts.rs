@@ -78,8 +78,8 @@ const TERMS_RISE: Text = Text {
 };
 
 const NEWEST_TERM: Text = Text {
-    rule: "A node that sees a newer term adopts it and becomes a follower. It rejects a request of an older term \
-           (§5.1).",
+    rule: "A node that sees a newer term adopts it and becomes a follower. It rejects a request of an older term, \
+           and each of its messages carries its current term (§5.1).",
     causes: &[
         (1, "Terms are compared in requests, but not in replies."),
         (1, "A handler returns before it compares the terms."),
@@ -203,7 +203,7 @@ const CLIENTS: Text = Text {
         (9, "A read counts replies to heartbeats that were sent before it arrived."),
         (9, "A new leader reads before it has committed an entry of its own term."),
         (9, "A node votes just after a restart, although its leader may still have a lease."),
-        (11, "A snapshot lacks the ids of the applied commands."),
+        (11, "A snapshot lacks the ids of the applied commands, or they are not loaded from it."),
     ],
 };
 

@@ -152,6 +152,7 @@ fn level_11_combines_the_features_that_a_program_offers_and_needs_two() {
     assert_eq!(ran.stdout, "level 11  passed  these features together: snapshots, reads\n", "{ran:?}");
     let ran = judge(&home, &["--level", "11"], &[&python, text(&example("raft.py"))]);
     assert!(ran.exit == 5 && ran.stdout.starts_with("level 11  failed"), "{ran:?}");
+    assert!(ran.stdout.contains("it needs two, and the program offers none"), "{ran:?}");
 }
 
 /// Programs that hang, do nothing, do not start or are missing do not prevent the others from being judged.
