@@ -61,7 +61,7 @@ type Found = (&'static str, usize, usize, String);
 fn indentation(line: &str) -> Option<Found> {
     let content = line.trim_start();
     if content.starts_with("```") {
-        return Some(("this is Markdown, and does not belong in a cluster file", 0, content.len(), String::new()));
+        return Some(("this line is Markdown, and not YAML", 0, content.len(), String::new()));
     }
     let indent = &line[..line.len() - content.len()];
     let at = indent.find(|one| one != ' ').filter(|_| !content.is_empty())?;

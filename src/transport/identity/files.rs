@@ -1,10 +1,11 @@
 //! Keys and certificates as files: in PEM, with private modes, and replaced so that a crash leaves no partial file.
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write};
+use std::io::{self, Read as _, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
+use raftctl_kv::codec::text::TextReader;
 use raftctl_net::crypto_provider;
 use rcgen::{KeyPair, PublicKeyData};
 use rustls::pki_types::pem::PemObject;
@@ -71,7 +72,7 @@ pub(super) fn lock(directory: &Path, how: fn(&File) -> io::Result<()>) -> Option
 /// # Errors
 /// The file cannot be read, or holds no certificate.
 pub fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, IdentityError> {
-    let text = read_small_file(path)?;
+    let text = as_text(path, &read_small_file(path)?)?;
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
     let found = found.map_err(|error| malformed(path, &error.to_string()))?;
     match found.is_empty() {
@@ -86,7 +87,7 @@ pub(super) fn read_key(place: &Path, public_key: &[u8]) -> Result<PrivatePkcs8Ke
     for path in [place.to_owned(), staging_path(place)] {
         let text = match read_private_file(&path) {
             Err(IdentityError::Read { source, .. }) if source.kind() == io::ErrorKind::NotFound => continue,
-            read => read?,
+            read => as_text(&path, &read?)?,
         };
         let key = PrivateKeyDer::from_pem_slice(&text).map_err(|error| malformed(&path, &error.to_string()))?;
         let PrivateKeyDer::Pkcs8(key) = key else {
@@ -117,7 +118,7 @@ pub(super) fn read_external_key(
     path: &Path,
     chain: &[CertificateDer<'static>],
 ) -> Result<PrivateKeyDer<'static>, IdentityError> {
-    let key = PrivateKeyDer::from_pem_slice(&read_private_file(path)?)
+    let key = PrivateKeyDer::from_pem_slice(&as_text(path, &read_private_file(path)?)?)
         .map_err(|_| malformed(path, "it contains no private key in PEM, or one that needs a passphrase"))?;
     match CertifiedKey::from_der(chain.to_vec(), key.clone_key(), &crypto_provider()) {
         Ok(_) => Ok(key),
@@ -179,6 +180,13 @@ pub(super) fn pem_certificates(certificates: &[CertificateDer<'_>]) -> Vec<u8> {
 
 pub(super) fn malformed(path: &Path, because: &str) -> IdentityError {
     IdentityError::Malformed { path: path.to_owned(), because: because.to_owned() }
+}
+
+/// Editors on Windows add a byte order mark, or save as UTF-16.
+fn as_text(path: &Path, bytes: &[u8]) -> Result<Vec<u8>, IdentityError> {
+    let mut text = Vec::new();
+    TextReader::new(bytes).read_to_end(&mut text).map_err(|error| malformed(path, &error.to_string()))?;
+    Ok(text)
 }
 
 fn read_small_file(path: &Path) -> Result<Vec<u8>, IdentityError> {

@@ -489,6 +489,18 @@ mod tests {
     }
 
     #[test]
+    fn an_identity_may_be_saved_with_a_byte_order_mark_or_as_utf_16() {
+        let folder = tempfile::tempdir().unwrap();
+        let (directory, own) = (folder.path().join("identity"), client(&authority(), "app"));
+        own.save(&directory).unwrap();
+        let marked = |file: &str| format!("\u{feff}{}", std::fs::read_to_string(directory.join(file)).unwrap());
+        std::fs::write(directory.join("ca.pem"), marked("ca.pem")).unwrap();
+        let utf_16: Vec<u8> = marked("key.pem").encode_utf16().flat_map(u16::to_le_bytes).collect();
+        std::fs::write(directory.join("key.pem"), utf_16).unwrap();
+        assert_eq!(Identity::load(&directory).unwrap().key(), own.key());
+    }
+
+    #[test]
     fn an_identity_reads_back_as_it_was_saved() {
         let folder = tempfile::tempdir().unwrap();
         let directory = folder.path().join("identity");

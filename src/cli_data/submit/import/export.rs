@@ -65,6 +65,8 @@ fn unescaped(mut text: &str) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
+const NO_VALUE: &str = "the key has no `value`; write '' for an empty one, and export without --keys-only";
+
 #[derive(Deserialize)]
 struct Item {
     key: String,
@@ -103,7 +105,7 @@ pub fn read_yaml(text: impl BufRead, sink: &mut Sink<'_>) -> Result<Reading, Rea
 }
 
 fn row_of_document(line: u64, document: &str) -> Result<Row, ReadError> {
-    let schema = document.lines().next().and_then(|first| first.strip_prefix("schema: ")).unwrap_or_default().trim();
+    let schema = document.strip_prefix("schema: ").and_then(|rest| rest.split_whitespace().next()).unwrap_or_default();
     not_data::refuse_schema(schema)?;
     if schema != ITEM_SCHEMA {
         let cause = "it is YAML, but not the output of `raftctl scan -o yaml`";
@@ -115,7 +117,7 @@ fn row_of_document(line: u64, document: &str) -> Result<Row, ReadError> {
         is_base64: item.base64,
         lease: exported_lease(line, &item.lease)?,
         ttl: ttl_in(line, item.ttl_ms.to_string().trim_matches('"'))?,
-        ..Row::new(line, item.key, item.value.ok_or(ReadError::Listing)?)
+        ..Row::new(line, item.key, item.value.ok_or_else(|| ReadError::invalid(line, NO_VALUE))?)
     })
 }
 
@@ -134,6 +136,13 @@ mod tests {
         ) {
             prop_assert_eq!(unescaped(&printable(&bytes, false)), Some(bytes));
         }
+    }
+
+    #[test]
+    fn an_edited_export_may_have_a_comment_but_needs_its_values() {
+        let row = |value| row_of_document(7, &format!("schema: {ITEM_SCHEMA}  # checked\nkey: a\nvalue: {value}\n"));
+        assert!(row("''").is_ok());
+        assert!(matches!(row(""), Err(ReadError::Invalid { line: 7, cause }) if cause == NO_VALUE));
     }
 
     #[test]

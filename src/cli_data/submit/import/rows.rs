@@ -48,7 +48,7 @@ pub fn exported_lease(line: u64, text: &str) -> Result<LeaseId, ReadError> {
 pub fn ttl_in(line: u64, text: &str) -> Result<Option<Duration>, ReadError> {
     let invalid = |why: &str| ReadError::invalid(line, format!("`{TTL}` {why}"));
     match text.trim() {
-        "" | "0" | "null" => Ok(None),
+        "" | "0" | "0.0" | "null" => Ok(None),
         UNKNOWN_TTL => Err(invalid(
             "is unknown, because the lease had ended or was hidden from the export; write a number of milliseconds, or 0 \
              for a permanent key",
