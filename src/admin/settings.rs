@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use raftctl_client::{ClientError, SettingsInForce};
 use raftctl_diagnostic::advice::{Advice, raftctl};
 use raftctl_diagnostic::{Code, Failure};
-use raftctl_kv::api::WitnessFacts;
+use raftctl_kv::api::{Explanation, WitnessFacts, previous_release};
 use raftctl_raft::{ENTRY_VERSION_OF_DECLARATIONS, LogId, Settings};
 use raftctl_transport::identity::DeclarationChange;
 use raftctl_witness::CHECK_PAUSE_MIN;
@@ -127,13 +127,11 @@ impl Admin<'_> {
     fn witness_failure(&self, error: &ClientError) -> Failure {
         match error {
             ClientError::Invalid { because } => {
-                let steps = because.advice.as_deref().map_or_else(Advice::default, |steps| (steps, "\n").into());
+                let Explanation { text, advice, .. } = previous_release::with_advice_from_text(because);
+                let steps = advice.map_or_else(Advice::default, |steps| (*steps, "\n").into());
                 let explain = raftctl("explain").with(Code::WitnessUnusable);
-                Failure::new(Code::WitnessUnusable, "the cluster cannot use this witness").cause(&because.text).fix((
-                    steps,
-                    "see the requirements for a witness: ",
-                    explain,
-                ))
+                let fix = (steps, "see the requirements for a witness: ", explain);
+                Failure::new(Code::WitnessUnusable, "the cluster cannot use this witness").cause(text).fix(fix)
             }
             error => failure("the witness change", error),
         }

@@ -150,11 +150,6 @@ impl IdentifyError {
     pub fn is_other_cluster(&self) -> bool {
         matches!(self, IdentifyError::Dial(error) if error.is_other_cluster())
     }
-
-    /// Whether the only reason is the time: one of the two clocks is wrong.
-    pub fn is_about_time(&self) -> bool {
-        matches!(self, IdentifyError::Dial(error) if error.is_about_time())
-    }
 }
 
 /// What a client needs to start.

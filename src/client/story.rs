@@ -94,7 +94,7 @@ struct Followed {
 struct Arrived {
     update: NodeUpdate,
     members: Vec<Endpoint>,
-    /// Index of the configuration with these members; zero if the node is too old to report it.
+    /// Index of the configuration with these members.
     config_index: u64,
 }
 
@@ -139,10 +139,8 @@ impl Follower {
         }
         self.config_index = config_index;
         while self.tasks.try_join_next().is_some() {}
-        if config_index > 0 {
-            let is_member = |id: NodeId| members.iter().any(|member| member.id == id);
-            self.known.retain(|id, _| is_member(*id) || self.only == Some(*id));
-        }
+        let is_member = |id: NodeId| members.iter().any(|member| member.id == id);
+        self.known.retain(|id, _| is_member(*id) || self.only == Some(*id));
         for endpoint in members {
             if self.only.is_some_and(|only| only != endpoint.id) {
                 continue;

@@ -112,8 +112,6 @@ pub fn save(directory: &Path, files: &AppliedFiles) -> Result<(), MakeError> {
     let path = directory.join(APPLYING_FILE);
     match &files.unfinished[..] {
         [] => finish(directory, &files.applied),
-        // Older versions read only a single file.
-        [only] => make::write_yaml(&path, &Applying::One(only.clone())),
         several => make::write_yaml(&path, &Applying::Several(several.to_vec())),
     }
 }

@@ -19,7 +19,7 @@ pub struct PartHeader {
     /// Time of the answer, in microseconds since its machine was started, like the times of its records.
     pub now_us: u64,
     pub members: Vec<PartMember>,
-    /// Index of the configuration with these members; zero from nodes that are too old to report it.
+    /// Index of the configuration with these members.
     pub config_index: u64,
 }
 

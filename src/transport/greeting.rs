@@ -50,7 +50,7 @@ pub(crate) fn judge_hello(shared: &Shared, peer: NodeId, hello: &Hello) -> Resul
         return Err(format!("the certificate is of {}, the hello of {}", peer.numbered(), hello.node.numbered()));
     }
     let entry_version = *shared.entry_version.borrow();
-    if !understands(hello, entry_version) {
+    if hello.speaks < entry_version {
         return Err(too_old(&name(), hello, entry_version));
     }
     if hello.lineage.ids.is_empty() {
@@ -59,14 +59,9 @@ pub(crate) fn judge_hello(shared: &Shared, peer: NodeId, hello: &Hello) -> Resul
     Ok(())
 }
 
-/// Whether the sender understands a log with entries of this version.
-fn understands(hello: &Hello, entry_version: u16) -> bool {
-    hello.speaks >= entry_version
-}
-
 /// Returns when the log may have entries that the sender does not understand; with their version.
 pub(crate) async fn outgrown(hello: &Hello, entry_version: &mut watch::Receiver<u16>) -> u16 {
-    let found = entry_version.wait_for(|version| !understands(hello, *version)).await.map(|version| *version);
+    let found = entry_version.wait_for(|version| hello.speaks < *version).await.map(|version| *version);
     match found {
         Ok(version) => version,
         Err(_) => core::future::pending().await,

@@ -636,7 +636,7 @@ async fn identify_all(context: &Context, target: &Target, identity: &Identity) -
             Ok(members)
         }
         Some(IdentifyError::Dial(error)) if error.is_expired() => Err(raftctl_admin::errors::node_expired(&error)),
-        Some(error) if error.is_about_time() => Err(clocks_differ(&error)),
+        Some(IdentifyError::Dial(error)) if error.is_about_time() => Err(clocks_differ(&error)),
         Some(error) if error.is_other_cluster() => Err(other_cluster(&error, target)),
         Some(IdentifyError::Dial(error)) if error.is_denied() => Err(not_accepted(&error, error.reason())),
         Some(error) => Err(Failure::new(Code::NoEffect, "no endpoint is reachable").because(&error).fix((

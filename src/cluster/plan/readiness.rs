@@ -41,6 +41,7 @@ pub struct Demand {
     /// For a new cluster: the address of its witness.
     pub witness: Option<String>,
     /// The addresses of the witness and of the backup. The user of a new node depends on them.
+    #[serde(default)]
     pub stores: Vec<String>,
 }
 

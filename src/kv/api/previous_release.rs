@@ -80,6 +80,13 @@ pub mod sent_advice {
     }
 }
 
+/// 0.6.0 has the advice of a refusal only at the end of its text.
+pub fn with_advice_from_text(because: &Explanation) -> Explanation {
+    let parts = because.text.split_once("; ").map(|(cause, steps)| (cause, advice_in(steps)));
+    let found = parts.filter(|(_, advice)| because.advice.is_none() && advice.lines().next().is_some());
+    found.map_or_else(|| because.clone(), |(cause, advice)| Explanation::with_advice(cause.to_owned(), advice))
+}
+
 /// Finds the commands in advice that is only text, because 0.6.0 has sent it.
 pub fn advice_in(text: &str) -> Advice {
     // It approves a loss of writes.
@@ -134,6 +141,15 @@ mod tests {
             "`<config set|'witness=/a; b'>` helps; only if it is lost: <member remove|n2>, then <status|>"
         );
         assert_eq!(mentions.iter().map(|mention| mention.is_last_resort).collect::<Vec<_>>(), [false, true, false]);
+    }
+
+    #[test]
+    fn only_a_refusal_without_advice_is_searched_for_commands() {
+        let advice = Advice::from(("ask: ", raftctl("status")));
+        let found = with_advice_from_text(&format!("it is taken; {advice}").into());
+        assert_eq!((found.text.as_str(), found.advice.unwrap().lines().count()), ("it is taken", 1));
+        let sent = Explanation::with_advice("a; raftctl b".to_owned(), advice);
+        assert_eq!(with_advice_from_text(&sent), sent);
     }
 
     #[test]
