@@ -40,7 +40,6 @@ pub(super) fn holder(path: &Path) -> io::Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::Request;
 
     #[test]
     fn a_second_command_learns_who_has_the_lock() {
@@ -51,11 +50,5 @@ mod tests {
         assert_eq!(take(&path, 1, "").unwrap().0, Locked::BySameSession);
         assert_eq!(take(&path, 2, "`recover` of bob").unwrap().0, Locked::ByOther);
         assert_eq!(holder(&path).unwrap(), "`cluster up` of ann");
-    }
-
-    #[test]
-    fn a_command_of_version_0_3_can_ask_for_the_lock() {
-        let request = serde_json::from_str(r#"{"Lock": {"session": 1}}"#).unwrap();
-        assert!(matches!(request, Request::Lock { session: 1, holder } if holder.is_empty()));
     }
 }

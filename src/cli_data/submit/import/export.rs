@@ -65,8 +65,6 @@ fn unescaped(mut text: &str) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-const NO_VALUE: &str = "the key has no `value`; write '' for an empty one, and export without --keys-only";
-
 #[derive(Deserialize)]
 struct Item {
     key: String,
@@ -113,11 +111,15 @@ fn row_of_document(line: u64, document: &str) -> Result<Row, ReadError> {
     }
     let item: Item = raftctl_inspect::yaml::from_str(document)
         .map_err(|error| ReadError::invalid(line, plain_words(&error.to_string())))?;
+    let value = item.value.ok_or_else(|| match document.contains("\nvalue:") {
+        true => ReadError::invalid(line, "its `value` is null; write '' for an empty one"),
+        false => ReadError::Listing,
+    })?;
     Ok(Row {
         is_base64: item.base64,
         lease: exported_lease(line, &item.lease)?,
         ttl: ttl_in(line, item.ttl_ms.to_string().trim_matches('"'))?,
-        ..Row::new(line, item.key, item.value.ok_or_else(|| ReadError::invalid(line, NO_VALUE))?)
+        ..Row::new(line, item.key, value)
     })
 }
 
@@ -142,7 +144,7 @@ mod tests {
     fn an_edited_export_may_have_a_comment_but_needs_its_values() {
         let row = |value| row_of_document(7, &format!("schema: {ITEM_SCHEMA}  # checked\nkey: a\nvalue: {value}\n"));
         assert!(row("''").is_ok());
-        assert!(matches!(row(""), Err(ReadError::Invalid { line: 7, cause }) if cause == NO_VALUE));
+        assert!(matches!(row(""), Err(ReadError::Invalid { line: 7, cause }) if cause.contains("null")));
     }
 
     #[test]
