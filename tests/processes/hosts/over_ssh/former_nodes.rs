@@ -46,11 +46,12 @@ fn a_damaged_node_on_a_mount_point_is_saved_up_to_its_damage_and_set_aside() {
     let (warnings, backup) = ok(json!({"SaveState": {"data_dir": directory}}), &[]);
     assert_has(&warnings.to_string(), &["the log is damaged"]);
 
-    let prepare = json!({"Prepare": {"record": record, "config": state["node"]["config"], "origin": "Backup"}});
+    let (config, takeover) = (&state["node"]["config"], raftctl_cluster::takeover::Takeover::default());
+    let prepare = json!({"Prepare": {"record": record, "config": config, "origin": "Backup", "takeover": takeover}});
     assert!(ask(&machines, &prepare, &[&backup[..10]]).0.get("Err").is_some());
     assert_eq!(look()["set_aside"], json!([]), "nothing moves before the backup has arrived");
     let record = ok(prepare, &[&backup, &[]]).0;
-    ok(json!({"Start": {"record": record, "restart": false}}), &[]);
+    ok(json!({"Start": {"record": record, "restart": false, "peers": {}}}), &[]);
     let state = look();
     assert_eq!((&examine(&state["set_aside"][0])["index"], &state["others"]), (&damaged["index"], &json!([])));
     ok(json!({"SaveState": {"data_dir": state["set_aside"][0]}}), &[]);
