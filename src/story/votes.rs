@@ -121,7 +121,7 @@ impl VoteRequest<'_> {
         let node = record.what.node()?;
         let (candidate, term, pre) = match record.raft()? {
             Event::BecamePreCandidate { term, .. } => (node, term.0 + 1, true),
-            Event::BecameCandidate { term, .. } => (node, term.0, false),
+            Event::BecameCandidate { term, .. } | Event::BecameLeader { term, .. } => (node, term.0, false),
             Event::VoteGranted { pre, to, asked } | Event::VoteRefused { pre, to, asked, .. } => {
                 (to.as_str(), asked.0, *pre)
             }
@@ -190,5 +190,15 @@ mod tests {
         isolated.insert(1, Record::new(15, What::fault(Some("n5"), "isolate", "is cut off from n1 n2".into())));
         let alone = Ballot::nearest(&isolated, "n5", 0).expect("it has asked");
         assert!(alone.cut.as_ref() == alone.events.first() && alone.cut.is_some(), "{alone:?}");
+    }
+
+    #[test]
+    fn at_the_time_of_a_victory_the_ballot_is_the_won_one() {
+        let mut records = records();
+        let reason = VoteRefusal::AlreadyVoted { to: NodeId(2) };
+        let late = Event::VoteRefused { pre: false, to: NodeId(3), asked: Term(4), reason };
+        records.push(Record::of_raft(101, "n2", &late, |id| id.to_string()));
+        let ballot = Ballot::nearest(&records, "n2", 100).expect("it has asked");
+        assert!(ballot.candidate == "n2" && ballot.has_won && ballot.granted == ["n3", "n5"], "{ballot:?}");
     }
 }
