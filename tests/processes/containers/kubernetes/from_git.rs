@@ -109,6 +109,19 @@ fn pause(reader: &mut Reader) {
     wait_for_log(reader, PREVIEW_POD, "belongs to another deployment");
 }
 
+/// A write that meets the stopping pods can stay in one log. No successor covers it, so production would keep serving.
+fn pause_between_writes(reader: &mut Reader) {
+    let select = |label: &str| {
+        format!(
+            r#"kubectl patch service shop-raftctl-client --type merge -p '{{"spec":{{"selector":{{"held":{label}}}}}}}'"#
+        )
+    };
+    reader.ok(&select(r#""yes""#));
+    wait_until("a write fails", || reader.ok("sleep 1; kubectl logs -n web web --tail=1").starts_with("failed"));
+    pause(reader);
+    reader.ok(&select("null"));
+}
+
 fn lose_and_restore_the_namespace(reader: &mut Reader) {
     let recovered = wait_for_writes(reader, 1).len();
     wait_for_writes(reader, 6);
@@ -143,7 +156,7 @@ fn keep_production_beside_an_empty_preview(reader: &mut Reader) {
 /// Since production was kept, its archive is the only one to choose.
 fn move_production_on_purpose(reader: &mut Reader) {
     reader.ok(&format!("{PREVIEW},raftctl.noCreate=true"));
-    pause(reader);
+    pause_between_writes(reader);
     let arguments = wait_for_log(reader, PREVIEW_POD, "kubectl annotate");
     reader.ok(&format!("kubectl annotate {arguments}"));
     wait_for_log(reader, PREVIEW_POD, "has restored shop-raftctl");
@@ -158,7 +171,9 @@ fn take_the_move_back(reader: &mut Reader) {
     reader.ok("helm uninstall -n preview shop && kubectl scale statefulset/shop-raftctl --replicas=3");
     wait_for_log(reader, PRODUCTION_PODS, "E0769");
     let word = wait_for_log(reader, PRODUCTION_PODS, "raftctl/archive=");
-    assert_eq!(wait_for_writes(reader, 0), written, "a replaced cluster acknowledges nothing");
+    let (later, log) =
+        (wait_for_writes(reader, 0).split_off(written.len()), reader.ok(&format!("kubectl logs {PRODUCTION_PODS}")));
+    assert!(later.is_empty(), "a replaced cluster has acknowledged {later:?}:\n{log}");
     reader.ok(&format!("{PRODUCTION},raftctl.archive={word}"));
     wait_for_writes(reader, 1);
     assert_stored(reader, &written[written.len() - 3..], 0);
