@@ -19,8 +19,9 @@ const SHRINK_ANSWERS: u32 = 6;
 pub(super) struct LevelView {
     pub level: usize,
     pub title: &'static str,
-    /// The features of this level that the program offers. Only level 11 tries them first.
-    pub features: Vec<&'static str>,
+    /// The features of this level that the program offers. Only level 11 tries them first, and has none if
+    /// that did not finish.
+    pub features: Option<Vec<&'static str>>,
     pub verdict: &'static str,
     /// Number of seeds that were run.
     pub seeds: u64,
@@ -35,7 +36,7 @@ pub(super) struct LevelView {
 /// How far a level has come.
 #[derive(Clone, Copy)]
 struct Tried {
-    features: Features,
+    features: Option<Features>,
     seeds: u64,
     last_seed: u64,
 }
@@ -82,7 +83,7 @@ pub(super) fn judge_levels(
     for level in chosen {
         children.until = end;
         let what = format!("level {level}: {}", title(level));
-        let mut tried = Tried { features: Features::of(level), seeds: 0, last_seed: 0 };
+        let mut tried = Tried { features: None, seeds: 0, last_seed: 0 };
         let outcome = with_spinner(context, &what, || judge_level(children, arguments, level, &mut tried));
         let (problem, is_last) = match outcome {
             Ok(found) => (found.map(|found| Problem::Broken(Box::new(found))), false),
@@ -120,7 +121,16 @@ fn view(level: usize, Tried { features, seeds, last_seed }: Tried, problem: Opti
     });
     let (verdict, points) = if problem.is_some() { ("failed", 0) } else { ("passed", 1) };
     let seed = problem.map(|_| last_seed);
-    LevelView { level, title: title(level), features: features.names(), verdict, seeds, points, seed, reason }
+    LevelView {
+        level,
+        title: title(level),
+        features: features.map(Features::names),
+        verdict,
+        seeds,
+        points,
+        seed,
+        reason,
+    }
 }
 
 fn print_level(context: &Context, arguments: &Args, view: &LevelView) -> Result<(), Failure> {
@@ -128,11 +138,11 @@ fn print_level(context: &Context, arguments: &Args, view: &LevelView) -> Result<
     if !context.printer.is_table() {
         return Ok(());
     }
-    let combined = match &features[..] {
-        _ if Features::of(*level).names().len() < 2 => String::new(),
-        [] => ": it needs two, and the program offers none".to_owned(),
-        [only] => format!(": it needs two, and the program offers only {only}"),
-        several => format!(": {}", several.join(", ")),
+    let combined = match features.as_deref().filter(|_| Features::of(*level).names().len() > 1) {
+        None => String::new(),
+        Some([]) => ": it needs two, and the program offers none".to_owned(),
+        Some([only]) => format!(": it needs two, and the program offers only {only}"),
+        Some(several) => format!(": {}", several.join(", ")),
     };
     context.printer.line(format_args!("level {level}  {verdict}  {title}{combined}"))?;
     if let (true, Some(seed), Some(reason)) = (arguments.keep_going, seed, reason) {
@@ -148,10 +158,11 @@ fn judge_level(
     level: usize,
     tried: &mut Tried,
 ) -> Result<Option<FailingRun>, Trouble> {
-    tried.features = Features::offered(level, |plan| passes(children, plan))?;
+    let features = Features::offered(level, |plan| passes(children, plan))?;
+    tried.features = Some(features);
     for seed in seeds(arguments, level) {
         (tried.seeds, tried.last_seed) = (tried.seeds + 1, seed);
-        for plan in Plan::all(level, tried.features.used_at(level), seed) {
+        for plan in Plan::all(level, features.used_at(level), seed) {
             let report = raftctl_judge::run(children, &plan, false)?;
             if report.broken.is_some() {
                 return shorten(children, arguments, &plan, report).map(Some);

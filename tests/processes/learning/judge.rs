@@ -153,6 +153,8 @@ fn level_11_combines_the_features_that_a_program_offers_and_needs_two() {
     let ran = judge(&home, &["--level", "11"], &[&python, text(&example("raft.py"))]);
     assert!(ran.exit == 5 && ran.stdout.starts_with("level 11  failed"), "{ran:?}");
     assert!(ran.stdout.contains("it needs two, and the program offers none"), "{ran:?}");
+    let ran = judge(&home, &["--level", "11", "--time-limit", "100ms"], &["sleep", "600"]);
+    assert!(ran.stdout.starts_with("level 11  failed  these features together\n"), "they are unknown: {ran:?}");
 }
 
 /// Programs that hang, do nothing, do not start or are missing do not prevent the others from being judged.
