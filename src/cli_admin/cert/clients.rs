@@ -12,7 +12,7 @@ use super::access::CommandAccess;
 
 /// What no member can know.
 pub(super) const NOT_LISTED: &str =
-    "not listed: other copies of admin cli; certificates from `cert issue --ca` or raftctl 0.2 until they connect";
+    "not listed: other copies of admin cli; certificates from `cert issue --ca` until they connect";
 
 const LOCKED_OUT: &str = "clients-locked-out";
 const NOT_CHECKED: &str = "not-checked";
