@@ -30,12 +30,15 @@ jobs:
       image: rust:1.100-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
           # Some lives begin with the previous release.
           fetch-depth: 0
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -46,7 +49,7 @@ jobs:
           cargo build --release --locked
           cp "$(.ci/previous-release)" target/previous
       - run: tests/lives/run.py ${{ matrix.arguments }} --raftctl target/release/raftctl "${GITHUB_RUN_NUMBER}0000"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: lives-${{ matrix.name }}

@@ -17,7 +17,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Check that Cargo.toml has the version of the tag
@@ -38,7 +38,7 @@ jobs:
     env:
       OTHER_TARGETS: aarch64-unknown-linux-gnu aarch64-apple-darwin x86_64-apple-darwin
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Install the tools
@@ -68,7 +68,7 @@ jobs:
           tar -C packaging/helm -czf "target/packages/$chart" raftctl
           cd target/packages
           sha256sum "$chart" >>SHA256SUMS
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages
           path: target/packages
@@ -81,7 +81,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: packages
       - name: Check the files, and run the image
@@ -107,15 +107,18 @@ jobs:
       contents: read
       pages: read
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - id: pages
-        uses: actions/configure-pages@v5
-      - uses: actions/download-artifact@v4
+        uses: actions/configure-pages@v6
+      - uses: actions/download-artifact@v8
         with:
           name: packages
           path: target/packages
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - name: Install mdBook
         run: cargo install --locked "mdbook@$(sed -n 's/^MDBOOK_VERSION = "\(.*\)"$/\1/p' packaging/site.py)"
       - name: Build the manual and the laboratory with the released binary
@@ -125,7 +128,7 @@ jobs:
         run: |
           dpkg-deb --extract target/packages/raftctl_*_amd64.deb target/released
           packaging/site.py --raftctl target/released/usr/bin/raftctl --laboratory
-      - uses: actions/upload-pages-artifact@v3
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: target/site
 
@@ -142,4 +145,4 @@ jobs:
       url: ${{ steps.site.outputs.page_url }}
     steps:
       - id: site
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5
