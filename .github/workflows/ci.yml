@@ -21,13 +21,21 @@ jobs:
     container:
       image: rust:1.100-bookworm
       options: --privileged --init
+      volumes:
+        # The data of nodes belongs on a real file system, and not on the container's overlay.
+        - /tmp
+        # These are for .github/prepare-container.
+        - /lib/modules:/runner/lib/modules:ro
+        - /usr/local/lib/android:/runner/unused/android
+        - /usr/share/dotnet:/runner/unused/dotnet
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
           # The gate builds the previous release.
           fetch-depth: 0
-      - name: Prepare the container
+      - run: .github/prepare-container
+      - name: Install the tools
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           rustup component add clippy rustfmt

@@ -29,12 +29,20 @@ jobs:
     container:
       image: rust:1.100-bookworm
       options: --privileged --init
+      volumes:
+        # The data of nodes belongs on a real file system, and not on the container's overlay.
+        - /tmp
+        # These are for .github/prepare-container.
+        - /lib/modules:/runner/lib/modules:ro
+        - /usr/local/lib/android:/runner/unused/android
+        - /usr/share/dotnet:/runner/unused/dotnet
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
           # Some lives begin with the previous release.
           fetch-depth: 0
+      - run: .github/prepare-container
       - uses: actions/setup-node@v7
         with:
           node-version: 26
