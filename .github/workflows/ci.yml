@@ -16,7 +16,7 @@ concurrency:
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 180
     # The tests need Debian's packages, and root for mounts and network namespaces. `--init` reaps killed nodes.
     container:
       image: rust:1.100-bookworm
@@ -49,6 +49,9 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       # GitHub sets CI=true, so the script installs the system packages.
+      - run: .ci/packages
+      # The gate stops after 88 minutes. On two cores, that leaves too little time for the first build.
+      - run: cargo test --locked --workspace --no-run
       - run: .ci/run
       - uses: actions/upload-artifact@v7
         if: ${{ failure() }}
@@ -61,7 +64,7 @@ jobs:
 
   macos:
     runs-on: macos-15
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7
         with:

@@ -30,7 +30,7 @@ jobs:
   build:
     needs: version
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 300
     # The profile-guided build installs Debian's etcd as root, and the image takes its C library from here.
     container:
       image: rust:1.100-bookworm
