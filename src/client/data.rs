@@ -10,6 +10,7 @@ use raftctl_kv::api::{Answer, Consistency, Item, Query, RequestBody, WriteTiming
 use raftctl_kv::codec::client::Question;
 use raftctl_kv::codec::entry::unpack_response;
 use raftctl_kv::codec::text::values::item_of;
+use raftctl_kv::state_machine::leases::check_key_ttl;
 use raftctl_kv::state_machine::{
     Command, Current, DeleteRange, KeyRange, LeaseId, LeaseInfo, Operation, Outcome, ProgramAnswer, Put, QueryResponse,
     RangeQuery, RangeResponse, Rejection, Step, StepResponse, StoreError, StoreQuery, StoreRequest, StoreResponse,
@@ -285,14 +286,23 @@ impl DataRequest {
     }
 
     /// # Errors
-    /// Every node would refuse the request, because it exceeds a limit or contradicts itself.
+    /// The request exceeds a limit, or contradicts itself.
     pub fn check(&self) -> Result<(), String> {
+        let check_command = |command: &Command| match command.operation {
+            Operation::Lease { ttl_ms } => check_key_ttl(ttl_ms).map(drop),
+            _ => Ok(()),
+        };
         match &self.body {
+            Body::Update { update: Update::Command(command), .. } => check_command(command),
             Body::Update { update: Update::Transaction(transaction), .. } => {
-                transaction.check().map_err(|error| error.to_string())
+                transaction.check().map_err(|error| error.to_string())?;
+                transaction.all_steps().try_for_each(|step| match step {
+                    Step::Write(command) => check_command(command),
+                    Step::Get { .. } => Ok(()),
+                })
             }
             Body::Store(request) => request.check().map_err(|error| error.to_string()),
-            Body::Update { .. } | Body::Read(_) | Body::Query { .. } => Ok(()),
+            Body::Read(_) | Body::Query { .. } => Ok(()),
         }
     }
 
@@ -483,6 +493,7 @@ impl Client {
     /// See `ClientError`, which says whether a write may have had an effect. With a session it is `Unknown` only if
     /// `timeout` passed, or the session ended, before an answer came.
     pub async fn send(&mut self, request: &DataRequest, timeout: Duration) -> Result<DataReply, ClientError> {
+        request.check().map_err(|because| ClientError::Invalid { because: because.into() })?;
         let Call { ask, aim, .. } = request.to_call(0, Instant::now() + timeout);
         request.reply_kind().read(self.call(ask, aim, timeout).await?)
     }

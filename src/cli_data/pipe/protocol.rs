@@ -217,6 +217,9 @@ impl Fields {
                 false => format!("`{name}` is not a field of {op}"),
             });
         }
+        if let PipeRequest::Data { request, .. } = &request {
+            request.check()?;
+        }
         Ok(Line { id: id.clone(), id_text: None, timeout, request, base64: self.base64 })
     }
 
@@ -665,5 +668,20 @@ mod tests {
         assert_eq!((&expired["error"], &expired["retry"]), (&json!("session_expired"), &json!(true)));
         let large = failed(&id, &ClientError::ValueTooLarge { size_bytes: 2, limit_bytes: 1 });
         assert_eq!(large["error"], json!("too_large"));
+    }
+
+    #[test]
+    fn a_ttl_that_the_cluster_would_shorten_is_refused() {
+        for line in [
+            r#"{"op":"put","key":"k","value":"v","ttl_ms":TTL}"#,
+            r#"{"op":"cas","key":"k","value":"v","expect":"u","ttl_ms":TTL}"#,
+            r#"{"op":"lease","key":"k","ttl_ms":TTL}"#,
+            r#"{"op":"lease","key":"k","ttl_ms":TTL,"revision":4}"#,
+            r#"{"op":"txn","else":[{"op":"lease","key":"k","ttl_ms":TTL}]}"#,
+        ] {
+            let with = |ttl_ms: &str| parse(line.replace("TTL", ttl_ms).as_bytes());
+            assert!(with("31622400000").is_ok(), "{line}");
+            assert!(with("31622400001").is_err_and(|refused| refused.message.contains("366 days")), "{line}");
+        }
     }
 }

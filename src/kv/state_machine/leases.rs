@@ -19,6 +19,17 @@ mod verification;
 /// Longest lease of a single key, in milliseconds: 366 days. A longer one is shortened to this.
 pub const LEASE_MS_MAX: u64 = 366 * 24 * 3_600_000;
 
+/// Checks the TTL of a single key before it is sent. Stored entries may have any, so applying one refuses none.
+///
+/// # Errors
+/// The key would expire earlier than requested.
+pub fn check_key_ttl(ttl_ms: u64) -> Result<u64, String> {
+    match ttl_ms {
+        ..=LEASE_MS_MAX => Ok(ttl_ms),
+        _ => Err(format!("the TTL of a key can be at most 366 days ({LEASE_MS_MAX} ms), not {ttl_ms} ms")),
+    }
+}
+
 /// Memory that a key with a lease takes here, in addition to a copy of its name.
 pub(crate) const LEASED_KEY_BYTES: u64 = 150;
 

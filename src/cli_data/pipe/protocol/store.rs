@@ -87,9 +87,7 @@ impl Fields {
     pub(super) fn grant(&mut self) -> Result<PipeRequest, String> {
         let id = self.lease_id()?.unwrap_or_else(random_lease_id);
         let ttl_ms = self.number("ttl_ms")?.ok_or("`ttl_ms` is missing")?;
-        let grant = DataRequest::grant_lease(id, ttl_ms);
-        grant.check()?;
-        Ok(grant.into())
+        Ok(DataRequest::grant_lease(id, ttl_ms).into())
     }
 
     pub(super) fn renew(&mut self) -> Result<PipeRequest, String> {

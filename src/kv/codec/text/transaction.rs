@@ -10,6 +10,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 
 use super::values::{as_text, mark_base64};
+use crate::state_machine::leases::check_key_ttl;
 use crate::state_machine::{
     Command, Condition, Current, Operation, Outcome, Step, StepOutcome, Test, Transaction, TransactionOutcome,
 };
@@ -164,7 +165,7 @@ impl StepText {
             "append" => Operation::Append { value: needs_value(value)? },
             "delete" => Operation::Delete,
             "incr" => Operation::Incr { by: by.optional("by")?.unwrap_or(1) },
-            "lease" => Operation::Lease { ttl_ms: ttl_ms.required("ttl_ms")? },
+            "lease" => Operation::Lease { ttl_ms: check_key_ttl(ttl_ms.required("ttl_ms")?)? },
             _ => return Err("cas is not allowed as a step; put its condition under `if`".to_owned()),
         };
         Ok(Step::Write(Command { key, operation }))
