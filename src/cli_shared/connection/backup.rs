@@ -117,6 +117,8 @@ async fn fetch_from_any(
         let has_refused = matches!(&fetched, Err(ClientError::Unavailable(Cause::Refused { .. })));
         let verified = match fetched {
             Ok((id, name)) => verify_received(path, id).map(|cluster| (id, name, cluster)),
+            // All nodes give a client the same rights.
+            Err(error @ ClientError::Forbidden { .. }) => return Err(remote::failure("the backup", &error)),
             Err(error) if has_refused => Err(remote::failure("the backup", &error)
                 .fix("check the disk of that node, or save it from another one with --node")),
             Err(error) => Err(remote::failure("the backup", &error)),

@@ -98,6 +98,9 @@ fn identities_are_issued_from_declarations_and_never_exceed_them() {
     assert_prints(&mut shell, "raftctl put shop/a 1 --identity viewer", "E0304");
 
     shell.ok("raftctl cert issue --all --out all && raftctl snapshot save backup --identity all/nightly");
+    shell.ok("raftctl config set 'clients.ann={role: reader}' && raftctl cert issue --name ann --out ann");
+    let refusal = shell.run("raftctl snapshot save refused --identity ann").0.concat();
+    assert!(refusal.contains("E0304") && !refusal.contains("trying"), "{refusal}");
     shell.ok("cp all/shop/cert.pem before && raftctl cert issue --all --out all && cmp before all/shop/cert.pem");
     shell.ok(
         "raftctl cert revoke nightly && raftctl cert issue --all --out all && raftctl status --identity all/nightly",
