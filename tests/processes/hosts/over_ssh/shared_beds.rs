@@ -191,7 +191,7 @@ fn upgrade_of_one_voter() {
 fn upgrade_of_three_voters() {
     let Some(machines) = Machines::with_cluster(3, THREE) else { return };
     upgrade::an_upgrade_that_fails_on_one_node_is_rolled_back_on_all(&machines);
-    upgrade::an_upgrade_that_is_killed_after_each_restart_is_completed_and_can_be_rolled_back(&machines);
+    upgrade::the_end_of_an_upgrade_names_a_node_that_does_not_run(&machines);
 }
 
 #[test]

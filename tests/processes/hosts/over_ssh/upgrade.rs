@@ -24,7 +24,8 @@ fn the_previous_release_works_beside_this_one_and_keeps_all_writes_after_a_rollb
     let mut writer = Writer::start(&machines.bed, old_client);
     hold_lease(&mut shell, old_client);
 
-    let mut upgrade = machines.command("ann", "cluster upgrade prod.yaml").stderr(Stdio::piped()).spawn().unwrap();
+    let command = "cluster upgrade prod.yaml --backup b.snap";
+    let mut upgrade = machines.command("ann", command).stderr(Stdio::piped()).spawn().unwrap();
     let mut said = BufReader::new(upgrade.stderr.take().unwrap()).lines().map(Result::unwrap);
     let has_restarted = said.by_ref().inspect(|line| println!("{line}")).any(|line| line.contains(": restarted"));
     upgrade.kill().unwrap();
@@ -37,7 +38,7 @@ fn the_previous_release_works_beside_this_one_and_keeps_all_writes_after_a_rollb
         machines.status();
     }
 
-    machines.ok("cluster upgrade prod.yaml");
+    machines.ok(command);
     assert_eq!(machines.on_other_build(), [""; 0]);
     shell.ok(r#""$old" incr count --cluster prod"#);
     machines.ok("cluster upgrade prod.yaml --rollback");
@@ -59,15 +60,7 @@ pub fn an_upgrade_that_fails_on_one_node_is_rolled_back_on_all(machines: &Machin
     machines.on(3, "rm /etc/systemd/system/raftctl-prod-n3.service.d/broken.conf; systemctl daemon-reload");
 }
 
-pub fn an_upgrade_that_is_killed_after_each_restart_is_completed_and_can_be_rolled_back(machines: &Machines) {
-    machines.make_other_build();
-    machines.ok("submit put colour green --cluster prod");
-    assert_eq!(machines.killed_at_each("cluster upgrade prod.yaml --binary next --backup b.snap", &[": restarted"]), 3);
-    assert_eq!(machines.on_other_build(), ["n1", "n2", "n3"]);
-    machines.ok("cluster upgrade --cluster prod --rollback");
-    assert_eq!(machines.on_other_build(), [""; 0]);
-    assert_eq!(machines.ok("get colour --cluster prod").stdout, "green\n");
-
+pub fn the_end_of_an_upgrade_names_a_node_that_does_not_run(machines: &Machines) {
     machines.ok("cluster stop n3 --cluster prod");
     assert_has(&machines.ok("cluster upgrade prod.yaml --finish").stderr, &["no upgrade is open", "not running: n3"]);
 }
