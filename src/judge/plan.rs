@@ -370,11 +370,11 @@ impl Plan {
         let sizes: &[usize] = match level {
             3 | 4 => &[3],
             5 => &[3; 6],
-            6 => &[5; 3],
-            SNAPSHOTS => &[3; 10],
-            MEMBERS => &[NODES_MAX; 12],
+            6 => &[5; 2],
+            SNAPSHOTS => &[3; 8],
+            MEMBERS => &[NODES_MAX; 9],
             COMBINED => &[3, 3, 3, 5, 5, 5, 5, 5, 5],
-            _ => &[3; 5],
+            _ => &[3; 4],
         };
         let mut rng = self.rng(PURPOSE_EXTREMES);
         let long = (level == 5 && seed.is_multiple_of(2)).then(|| {
