@@ -658,7 +658,7 @@ mod tests {
     use super::*;
 
     fn log(terms: &[u64]) -> Vec<Entry> {
-        terms.iter().map(|term| Entry { term: *term, command: json!({"id": term}) }).collect()
+        terms.iter().map(|term| Entry { term: *term, command: json!({"id": term}).into() }).collect()
     }
 
     /// Nodes whose entries have these terms. Each node is in the term of its last entry.

@@ -262,7 +262,7 @@ mod tests {
 
     /// Three nodes that hold and have committed these commands.
     fn committed(commands: &[&Command]) -> (Checks, Vec<Member>) {
-        let entry = |command: &&Command| Entry { term: 1, command: json!(command) };
+        let entry = |command: &&Command| Entry { term: 1, command: json!(command).into() };
         let stored = Stored { current_term: 1, log: commands.iter().map(entry).collect(), ..Stored::default() };
         let member = Member { commit: commands.len() as u64, stored, ..Member::default() };
         let (mut checks, members) = (Checks::default(), vec![member; 3]);

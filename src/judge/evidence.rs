@@ -171,7 +171,7 @@ mod tests {
     /// Nodes in term 4 whose entries have these terms. The first one has committed its whole log.
     fn members(logs: &[&[u64]]) -> Vec<Member> {
         let member = |terms: &&[u64]| {
-            let log = terms.iter().map(|term| Entry { term: *term, command: serde_json::Value::Null }).collect();
+            let log = terms.iter().map(|term| Entry { term: *term, command: serde_json::Value::Null.into() }).collect();
             Member { stored: Stored { current_term: 4, log, ..Stored::default() }, ..Member::default() }
         };
         let mut members: Vec<Member> = logs.iter().map(member).collect();

@@ -34,6 +34,7 @@ mod recording;
 mod shrink;
 mod steering;
 mod steps;
+mod stores;
 mod terms;
 mod timing;
 mod world;

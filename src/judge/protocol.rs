@@ -4,9 +4,10 @@
 //! mistake is reported instead of ignored.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use raftctl_kv::codec::text::json::{fault_in, in_one_line};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
 
 use super::plan::NODES_MAX;
@@ -61,7 +62,16 @@ pub struct Snapshot {
 #[serde(deny_unknown_fields)]
 pub struct Entry {
     pub term: u64,
-    pub command: Value,
+    #[serde(serialize_with = "write_shared", deserialize_with = "read_shared")]
+    pub command: Arc<Value>,
+}
+
+fn write_shared<S: Serializer>(command: &Value, serializer: S) -> Result<S::Ok, S::Error> {
+    command.serialize(serializer)
+}
+
+fn read_shared<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Arc<Value>, D::Error> {
+    Value::deserialize(deserializer).map(Arc::new)
 }
 
 /// The request of a client.
@@ -356,7 +366,7 @@ mod tests {
     #[test]
     fn every_line_of_a_node_is_read() {
         let stored = r#"{"type":"store","currentTerm":2,"votedFor":null,"log":[{"term":1,"command":{"id":4}}]}"#;
-        let log = vec![Entry { term: 1, command: serde_json::json!({"id": 4}) }];
+        let log = vec![Entry { term: 1, command: serde_json::json!({"id": 4}).into() }];
         let expected = NodeLine::Store(Stored { current_term: 2, log, ..Stored::default() });
         assert_eq!(read(stored, 0, 3), Ok(expected));
         let reply = r#"{"type":"RequestVoteReply","to":"n3","term":2,"voteGranted":true,"extra":[1]}"#;

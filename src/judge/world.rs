@@ -17,6 +17,7 @@ use super::network::{Campaigns, Network, Packet, is_of};
 use super::plan::{Fate, MessageKind, Moment};
 use super::protocol::{self, Command, Entry, JudgeLine, Message, NodeLine, Role, Stored, complain};
 use super::recording::{self, Recording};
+use super::stores::KnownEntries;
 use super::{Complaint, Plan, Programs, Take, name};
 
 /// Maximum number of messages in a run: several times as many as in a long one. Beyond that, messages cause each other
@@ -79,6 +80,7 @@ pub(super) struct JudgedCluster<'a> {
     planned: u64,
     lines_read: u64,
     messages_read: u64,
+    known_entries: KnownEntries,
     pub members: Vec<Member>,
     /// Key in the queue of the event that wakes each node.
     wakes: Vec<Option<(u64, u64)>>,
@@ -166,6 +168,7 @@ impl<'a> JudgedCluster<'a> {
             planned: 0,
             lines_read: 0,
             messages_read: 0,
+            known_entries: KnownEntries::default(),
             members: vec![Member::default(); plan.nodes],
             wakes: vec![None; plan.nodes],
             heard: vec![None; plan.nodes],
@@ -393,7 +396,8 @@ impl<'a> JudgedCluster<'a> {
         })?;
         let (mut printed, now, count) = (Vec::new(), self.now, self.plan.nodes);
         let mut take = |text: &str| {
-            let one = protocol::read(text, at, count)?;
+            let stored = self.known_entries.read_store(text).map(NodeLine::Store);
+            let one = stored.map_or_else(|| protocol::read(text, at, count), Ok)?;
             let is_done = matches!(one, NodeLine::Done { .. });
             check_wake(&one, now, is_wake)?;
             printed.push(one);
@@ -711,7 +715,7 @@ mod tests {
             leader_id: name(1),
             prev_log_index: 0,
             prev_log_term: 0,
-            entries: vec![Entry { term: 1, command: Value::Null }],
+            entries: vec![Entry { term: 1, command: Value::Null.into() }],
             leader_commit: 0,
         };
         let packet = Packet {
