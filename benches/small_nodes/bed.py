@@ -4,7 +4,6 @@ import base64
 import json
 import os
 import random
-import re
 import signal
 import subprocess
 import sys
@@ -15,6 +14,7 @@ from typing import Any
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/beds"))
 from memory_limits import Group, documented_mib
+from process_memory import overwrite
 
 KEY_BYTES = 11
 LARGE_VALUE_BYTES = 1_400_000
@@ -98,20 +98,8 @@ class Nodes:
 
     def damage(self, name: str, value: bytes) -> None:
         """Changes the first byte of this value in the memory of a node."""
-        [pid], count, step = self.groups[name].pids(), 0, 1 << 24
-        areas = [line.split() for line in Path(f"/proc/{pid}/maps").read_text().splitlines()]
-        with open(f"/proc/{pid}/mem", "r+b", buffering=0) as memory:
-            for area in [area for area in areas if area[1] == "rw-p" and not area[-1].startswith("/")]:
-                first, end = (int(part, 16) for part in area[0].split("-"))
-                for start in range(first, end, step):
-                    try:
-                        data = os.pread(memory.fileno(), min(end - start, step + len(value)), start)
-                    except OSError:
-                        # The node has released this memory meanwhile.
-                        continue
-                    for found in re.finditer(value, data):
-                        count += os.pwrite(memory.fileno(), b"!", start + found.start())
-        require(count, f"the value is in the memory of {name}")
+        [pid] = self.groups[name].pids()
+        require(overwrite(pid, value, b"!"), f"the value is in the memory of {name}")
 
     def remove(self) -> None:
         for pid in [pid for group in self.groups.values() for pid in group.pids()]:

@@ -108,7 +108,11 @@ def repair(cluster: Cluster, rng: random.Random) -> None:
     cluster.damage(name, value.encode())
     # Using the value reveals the damage.
     cluster.attempt("append", "balance", "0")
-    wait_until(f"{name} repairs its state", 300, lambda: repairs(cluster, name) > before)
+    try:
+        wait_until(f"{name} repairs its state", 300, lambda: repairs(cluster, name) > before)
+    except Failed as failure:
+        problems = [problem["message"] for problem in cluster.status()["problems"]]
+        raise Failed(f"{failure}; problems: {problems}; checks: {cluster.member(name).get('checks')}") from None
     require(cluster.run("get", "balance").startswith(value), "the value is right again")
 
 

@@ -4,6 +4,7 @@ import base64
 import json
 import re
 import shlex
+import sys
 import time
 from collections.abc import Callable
 from dataclasses import replace
@@ -19,6 +20,9 @@ from life import RIVAL_SECONDS, Life
 from logs import audit_newest_log
 from person import CHECK, PATIENCE
 from terminal import attempts, parse_time
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "beds"))
+from process_memory import overwrite
 
 SICK_SECONDS = 14
 
@@ -152,7 +156,7 @@ def damage_memory(life: Life, random: Random) -> None:
     pid = life.bed.pid(node)
     assert pid
     life.terminal.note(f"the value of {key} changes in the memory of {node.name}")
-    if not overwrite_memory(pid, right.encode(), b"x"):
+    if not overwrite(pid, right.encode(), b"x"):
         raise RuntimeError(f"the value is not in the memory of {node.name}")
     for _ in attempts(PATIENCE):
         life.operator.settle()
@@ -160,26 +164,6 @@ def damage_memory(life: Life, random: Random) -> None:
         if base64.b64encode(right.encode()).decode() in answer.stdout:
             return
     raise Fault(Rule.UNNOTICED_DAMAGE, f"{node.name} serves a wrong value of {key}")
-
-
-def overwrite_memory(pid: int, wanted: bytes, replacement: bytes) -> bool:
-    was_found = False
-    with open(f"/proc/{pid}/mem", "r+b", buffering=0) as memory:
-        for row in Path(f"/proc/{pid}/maps").read_text().splitlines():
-            addresses, permissions, *_ = row.split()
-            if permissions != "rw-p":
-                continue
-            first, end = (int(address, 16) for address in addresses.split("-"))
-            try:
-                memory.seek(first)
-                for found in re.finditer(wanted, memory.read(end - first)):
-                    memory.seek(first + found.start())
-                    memory.write(replacement)
-                    was_found = True
-            except OSError:
-                # The node has released this memory meanwhile.
-                continue
-    return was_found
 
 
 def lose_majority(life: Life, random: Random) -> None:
