@@ -154,10 +154,14 @@ fn prometheus_fires_for_each_problem_and_is_silent_beside_a_busy_cluster() {
             count(&query) == Some(1)
         });
     }
-    wait_until("all busy nodes have passed their checks, and have no alert", || {
+    wait_until("all busy nodes have passed their checks", || {
         busy.write();
         count("raftctl_check_passed_timestamp_seconds{cluster='busy',check!='files'}") == Some(6)
-            && count("ALERTS{cluster='busy'}") == Some(0)
+    });
+    // That alert remembers the slow syncs of a test machine for five minutes.
+    wait_until("the busy nodes have no alert", || {
+        busy.write();
+        count("ALERTS{cluster='busy',alertname!='RaftctlSlowDisk'}") == Some(0)
     });
     let ever = format!("count_over_time(ALERTS{{cluster='busy',alertname!~'{ON_OVERLOAD}',code!='E0718'}}[1h])");
     assert_eq!(series(&prometheus.address, &ever), Some(Vec::new()));
