@@ -307,7 +307,7 @@ function addEvent(story, world, record, fields) {
   const same = node && itemFor(story, world.events, event);
   const last = world.events.at(-1);
   if (same) shareEvent(same, event);
-  else if (continuesWrites(last, event)) {
+  else if (continuesWrites(story, last, event)) {
     if (committedUpTo(event) > committedUpTo(last)) Object.assign(last, event);
   } else world.events.push(event);
   if (world.events.length > EVENTS_KEPT) world.events.shift();
@@ -337,7 +337,10 @@ function shareEvent(item, { node, position }) {
 
 const committedUpTo = event => event?.record?.what == "commit-advanced" && eventFields(event.record).to?.index;
 
-function continuesWrites(last, event) {
+function continuesWrites(story, last, event) {
   const [from, to] = [committedUpTo(last), committedUpTo(event)];
-  return from && to && (event.position - last.position < 600 || to - from > 99);
+  if (!from || !to) return false;
+  // The positions of a running cluster depend on when the page got its records.
+  const isSoon = story.live ? event.time - last.time <= TOGETHER_US : event.position - last.position < 600;
+  return isSoon || to - from > 99;
 }

@@ -7,6 +7,15 @@ use crate::common::{Home, has_program};
 /// Condition in JavaScript: a node of the cluster was killed.
 const HAS_KILL: &str = "story.faults.some(fault => fault.what == 'kill')";
 
+/// JavaScript: the number of lines for two commits that are 0.1 s apart, and 0.4 s apart.
+const LINES_OF_TWO_COMMITS: &str = "[1e5, 4e5].map(pause => {
+    const records = [3, 4].map(index => ({ t: index * pause, is: 'event', n: 'n1', what: 'commit-advanced',
+        says: `committed up to ${index}`, event: { 'commit-advanced': { to: { index } } } }));
+    const shown = { live: true, clock: 'us', nodes: ['n1'], records };
+    prepare(shown);
+    return shown.latest.events.length;
+}).join()";
+
 #[test]
 fn in_the_laboratory_a_learner_kills_a_leader_writes_goes_back_and_takes_a_lesson() {
     if !has_program("chromium") {
@@ -46,6 +55,7 @@ fn the_laboratory_keeps_its_past_for_cards_and_for_its_address() {
     let mut browser = Browser::start();
     browser.resize(1280, 800, false);
     browser.load(&viewer.url);
+    assert_eq!(browser.text(LINES_OF_TWO_COMMITS), "1,2", "the pace of the film does not change the list");
     browser.run("$('.speed').value = 4; globalThis.old = leaderOf(story.latest); carryOut(orderFor('read', old))");
     browser.wait("actions[0].result");
     assert!(browser.text("readHeadline(actions[0])").ends_with("answers: there is no city yet."));
