@@ -190,6 +190,8 @@ pub struct Evidence {
     pub on_hosts: Vec<String>,
     /// A directory on this machine with the key of the CA, quoted for a shell.
     pub ca_directory: Option<String>,
+    /// Problems that no member reports.
+    pub problems: Vec<Problem>,
     /// How advice names this cluster.
     pub wording: Wording,
     /// `ClusterView::committed` of the report with which a health check began. Only entries up to this one count as
@@ -475,6 +477,7 @@ impl ClusterView {
         }
         problems.extend(self.digest_problems(&problems));
         problems.extend(self.version_problem());
+        problems.extend(evidence.problems.iter().cloned());
         // Commands name the first problem as the cause, and this one explains why there is no leader.
         problems.sort_by_key(|problem| core::cmp::Reverse((problem.severity, problem.code == Code::BehindArchive)));
         problems

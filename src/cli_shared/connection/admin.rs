@@ -4,9 +4,11 @@ use raftctl_admin::{Admin, LocalFacts};
 use raftctl_client::view::LocalProcess;
 use raftctl_client::{Client, Endpoint};
 use raftctl_cluster::quoting::quoted_path;
+use raftctl_cluster::waiting::{Conflict, conflict_fix};
 use raftctl_cluster::{process, supervisor};
-use raftctl_diagnostic::Failure;
 use raftctl_diagnostic::advice::Wording;
+use raftctl_diagnostic::{Code, Failure};
+use raftctl_kv::api::problems::{Problem, Severity};
 use raftctl_storage::layout::{self, NodeFile};
 use raftctl_transport::identity::Authority;
 
@@ -30,10 +32,20 @@ fn with_facts<'a>(
     cluster: impl Fn() -> Option<LocalCluster> + 'a,
 ) -> Admin<'a> {
     Admin::of(client, context.global.timeout, |event| admin_events::print(context, event)).with_local_facts(move || {
-        let mut facts = local_facts(cluster().as_ref(), context.printer.lines().wording());
+        let cluster = cluster();
+        let mut facts = local_facts(cluster.as_ref(), context.printer.lines().wording());
         facts.evidence.on_hosts = nodes_on_hosts(context);
+        facts.evidence.problems = cluster.map(|cluster| conflicts(context, &cluster)).unwrap_or_default();
         facts
     })
+}
+
+/// A problem for each node of this machine whose peers are in another cluster of the same name.
+pub(super) fn conflicts(context: &Context, cluster: &LocalCluster) -> Vec<Problem> {
+    let all = selection::home(&context.environment).into_iter().flat_map(|home| Conflict::all(&home));
+    all.filter(|conflict| conflict.cluster == cluster.name)
+        .map(|one| Problem::new(Code::WaitsForPeers, Severity::Error, Some(&one.name), one.reason, conflict_fix()))
+        .collect()
 }
 
 /// Only advice depends on these names. Commands that need the hosts report a list that cannot be read.

@@ -14,7 +14,6 @@ use raftctl_client::Client;
 use raftctl_client::restarts::rough;
 use raftctl_client::view::{BackTo, BackupView, ClusterView, MemberView};
 use raftctl_cluster::lost::{self, LostNode};
-use raftctl_cluster::waiting::{Conflict, conflict_fix};
 use raftctl_diagnostic::advice::{CommandLine, Wording, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::api::problems::{Problem, Severity};
@@ -142,17 +141,6 @@ pub async fn watch(
     if report.members.iter().any(|member| !member.reachable) {
         selection::readable_nodes(cluster).iter().for_each(|node| explain_failure(context, &mut report, cluster, node));
     }
-    let conflicts = selection::home(&context.environment).into_iter().flat_map(|home| Conflict::all(&home));
-    for conflict in conflicts.filter(|conflict| conflict.cluster == cluster.name) {
-        let code = Code::WaitsForPeers;
-        report.problems.push(Problem::new(
-            code,
-            Severity::Error,
-            Some(&conflict.name),
-            conflict.reason,
-            conflict_fix(),
-        ));
-    }
     report
 }
 
@@ -211,6 +199,7 @@ fn command_to_replace(cluster: &LocalCluster, name: &str) -> Option<CommandLine>
 /// The local facts, with data from the disks of stopped nodes.
 fn with_disks(context: &Context, cluster: &LocalCluster) -> LocalFacts {
     let mut local = admin::local_facts(Some(cluster), context.printer.lines().wording());
+    local.evidence.problems = admin::conflicts(context, cluster);
     for node in selection::readable_nodes(cluster) {
         let Ok(file) = NodeFile::read(&node.directory) else { continue };
         if let Some(process) = local.processes.get_mut(&file.id).filter(|process| !process.running) {

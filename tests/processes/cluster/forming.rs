@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
@@ -157,6 +157,9 @@ fn peers_form_one_cluster_replace_lost_disks_and_wait_when_the_majority_is_lost(
     wait_until("n1 reports the other cluster", || {
         String::from_utf8(peers.command(1, "status").output().unwrap().stdout).unwrap().contains("runs on n2")
     });
+    let began = Instant::now();
+    let waited = peers.command(1, "status --wait healthy --timeout 2s").output().unwrap();
+    assert!(waited.status.code() == Some(5) && began.elapsed() >= Duration::from_secs(2), "{waited:?}");
     assert!(restore(2, "n2").contains("one that has no data"));
     // The data of the old cluster is kept, but not where a later recovery looks.
     peers.stop(2);
