@@ -57,6 +57,8 @@ pub fn a_command_connects_once_unless_the_server_allows_only_one_session(machine
 }
 
 pub fn an_upgrade_uploads_its_agent_only_if_the_installed_one_differs(machines: &Machines) {
+    // The other tests use the bed's faster stand-in.
+    machines.on(1, "rm /usr/local/sbin/sha256sum");
     let uploads = || {
         let changed = || machines.on(1, "stat -c %y /usr/local/lib/raftctl");
         let before = changed();
