@@ -61,6 +61,7 @@ fn no_acknowledged_write_is_lost_in_the_life_cycle_of_the_guides() {
 #[ignore = "thorough"]
 fn the_guides_for_emergencies_work_one_after_the_other() {
     let Some(machines) = Machines::named("n", 5) else { return };
+    machines.install_agents(3);
     let mut reader = operator(&machines);
     reader.follow(DEPLOY, &["## 2.", "## 4.", "## 5."]);
     the_guide_for_a_restore_ends_with_three_voters(&machines, &mut reader);

@@ -88,12 +88,17 @@ impl Machines {
     /// As `new`, with the agent installed. That saves an upload in each command.
     pub fn with_agents(count: usize, file: &str) -> Option<Machines> {
         let machines = Machines::new(count, file)?;
+        machines.install_agents(count);
+        Some(machines)
+    }
+
+    /// Installs the agent on the first `count` hosts.
+    pub fn install_agents(&self, count: usize) {
         let (_, stored) = &*STRIPPED;
         for host in 1..=count {
-            machines.install(host, stored);
-            std::os::unix::fs::symlink(stored, machines.file(host, "/usr/local/lib/raftctl/agent-1")).unwrap();
+            self.install(host, stored);
+            std::os::unix::fs::symlink(stored, self.file(host, "/usr/local/lib/raftctl/agent-1")).unwrap();
         }
-        Some(machines)
     }
 
     /// Hosts that run the cluster of this file.
