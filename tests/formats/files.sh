@@ -44,8 +44,10 @@ YAML
 "$raftctl" bundle bundle.tar n1 --with-log -q >/dev/null
 "$raftctl" bundle redacted.tar n1 --with-log --redact-values -q >/dev/null
 
-# The state directory without the data of nodes: clusters, contexts, and the progress of lessons.
+# The state directory without the data of nodes: clusters, faults of clients, contexts, and the progress of lessons.
 "$raftctl" cert issue --role reader --name reader --out "$made_in/reader" -q >/dev/null
+"$raftctl" cluster isolate --client reader -q >/dev/null
+"$raftctl" cluster fault --client reader --lose-reply -q >/dev/null
 "$raftctl" context add remote --endpoint n1.example:7101,n2.example:7101 --identity "$made_in/reader" -q
 "$raftctl" context use remote -q
 "$raftctl" hunt 1 --hint -q >/dev/null
