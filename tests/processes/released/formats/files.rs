@@ -26,6 +26,7 @@ const READERS: &[(&str, &[&str])] = &[
     ("check linearizable --history violation.jsonl", &["/linearizable", "/unknown", "/counterexample"]),
     ("view recorded.story --save -", &["/title", "/nodes", "/what"]),
     ("view simulated.story --save -", &["/title", "/nodes", "/what"]),
+    ("view written.story --save -", &["/title", "/nodes", "/what", "/late_us"]),
     // In a later version, the simulated world may take another course.
     ("sim run failure.script", &["/schema", "/runs/0/seed"]),
     ("sim swarm --seed 14 --count 1 --break R47-own --resume swarm.json", &["/finished", "/failed"]),
