@@ -17,7 +17,7 @@ use raftctl_cli_shared::text::hints::did_you_mean;
 use raftctl_cli_shared::text::typed_line::TypedLine;
 use raftctl_cli_shared::text::{catalogue, words};
 use raftctl_cluster::quoting::quoted;
-use raftctl_diagnostic::advice::{Advice, CommandLine, raftctl};
+use raftctl_diagnostic::advice::{Advice, CommandLine, Part, raftctl};
 use raftctl_diagnostic::{Code, Failure};
 
 use crate::command_list::definition;
@@ -98,11 +98,11 @@ fn general_failure(error: &clap::Error, line: &TypedLine) -> Failure {
         _ if [ErrorKind::MissingRequiredArgument, ErrorKind::UnknownArgument].contains(&error.kind())
             && !has_similar =>
         {
-            let mut usage = failure.fix_text();
-            if words.last().is_some_and(|word| word == "put") && error.kind() == ErrorKind::MissingRequiredArgument {
-                usage.push_str("\nto read the value from stdin, add -f -");
-            }
-            failure.fix(format!("{usage}\n{} has examples", help_line(&words)))
+            let usage = failure.fix.clone().unwrap_or_default();
+            let lacks_value =
+                words.last().is_some_and(|word| word == "put") && error.kind() == ErrorKind::MissingRequiredArgument;
+            let stdin = if lacks_value { "\nto read the value from stdin, add -f -" } else { "" };
+            failure.fix((usage, stdin, "\n", help_line(&words), " has examples"))
         }
         _ => failure,
     }
@@ -126,8 +126,8 @@ fn meaning_of_argument(error: &clap::Error, command: &[String], line: &TypedLine
 /// Alone, the parser would only say how to pass the option as a value.
 fn unknown_option(failure: Failure, words: &[String], line: &TypedLine) -> Failure {
     let cause = facts::command(&Cli::command(), &words.join(" ")).and_then(misplaced::options_of);
-    let help = format!("{} explains the options", help_line(words));
-    let advice = value_advice(line).map_or_else(|| Advice::from(&help), |advice| (&help, "\n", advice).into());
+    let help = Advice::from((help_line(words), " explains the options"));
+    let advice = value_advice(line).map_or_else(|| help.clone(), |advice| (&help, "\n", advice).into());
     Failure { cause, ..failure }.fix(advice)
 }
 
@@ -172,7 +172,7 @@ fn wrong_command(attempt: &Attempt<'_>) -> Failure {
         return failure.cause(meaning.why).fix(meaning.advice);
     }
     if parent.is_empty() {
-        return failure.fix("raftctl --help lists the commands");
+        return failure.fix((help_line(&[]), " lists the commands"));
     }
     let root = Cli::command();
     let below = facts::command(&root, &parent).into_iter().flat_map(clap::Command::get_subcommands);
@@ -287,9 +287,10 @@ pub fn value_advice(line: &TypedLine) -> Option<Advice> {
 }
 
 /// The line that shows the help of the command with these words.
-fn help_line(words: &[String]) -> String {
+pub fn help_line(words: &[String]) -> Advice {
     let words = words.iter().map(String::as_str);
-    ["raftctl"].into_iter().chain(words).chain(["--help"]).collect::<Vec<_>>().join(" ")
+    let line = ["raftctl"].into_iter().chain(words).chain(["--help"]).collect::<Vec<_>>().join(" ");
+    Advice(vec![Part::Written(line)])
 }
 
 /// The names of the command and its parents, such as `cluster up`, without options and arguments.
@@ -428,6 +429,22 @@ mod tests {
             let error = help::command().try_get_matches_from(&typed).unwrap_err();
             let wanted = wanted.map(|line| line.split(' ').map(OsString::from).collect::<Vec<_>>());
             assert_eq!(help_wanted(&error, &typed), wanted, "{line}");
+        }
+    }
+
+    #[test]
+    fn scripts_get_the_usage_and_the_help_as_commands() {
+        use raftctl_cli_shared::terminal::advised;
+        use raftctl_diagnostic::advice::CommandKind::{Reads, Template};
+
+        for (line, expected) in [
+            ("raftctl put k", &[("raftctl put <KEY> <VALUE>", Template), ("raftctl put --help", Reads)][..]),
+            ("raftctl get k --bogus", &[("raftctl get --help", Reads)]),
+            ("raftctl xyzzy", &[("raftctl --help", Reads)]),
+        ] {
+            let commands = advised::commands(&Lines::new(definition, Invocation::default), failure(line).fix.unwrap());
+            let found: Vec<_> = commands.iter().map(|one| (one.line.as_str(), one.kind)).collect();
+            assert_eq!(found, expected, "{line}");
         }
     }
 

@@ -11,7 +11,7 @@ use raftctl_cli_shared::text::examples;
 use raftctl_cluster::file_failures::unwritable;
 use raftctl_diagnostic::{Code, Exit, Failure};
 
-use crate::help;
+use crate::{help, usage};
 
 /// Room for an example on a page with 80 columns. `man` would break a longer one without a backslash.
 const EXAMPLE_WIDTH: usize = 70;
@@ -45,7 +45,7 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         let name = name.join("-");
         let page = pages.into_iter().find(|page| page.name == name).ok_or_else(|| {
             Failure::new(Code::UnknownCommand, format!("unknown command `{}`", arguments.words.join(" ")))
-                .fix("raftctl --help lists the commands")
+                .fix((usage::help_line(&[]), " lists the commands"))
         })?;
         context.printer.bytes(&page.text)?;
         return Ok(Exit::Done);

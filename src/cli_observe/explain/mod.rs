@@ -60,7 +60,8 @@ pub struct Args {
 pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
     let Args { word: Some(word), of, at, places } = arguments else { return list(context) };
     let (word, of) = with_second_part(word, of);
-    let wrong = |what: String, fix: &str| Err(Failure::new(Code::Usage, what).fix(fix));
+    let wrong =
+        |what: String, example: &str| Err(Failure::new(Code::Usage, what).fix(raftctl("explain").with(example)));
     let evidence = || Evidence::gather(context, &places);
     let at_us = at.map_or(u64::MAX, micros);
     match (word.as_str(), of) {
@@ -68,20 +69,20 @@ pub fn run(context: &Context, arguments: Args) -> Result<Exit, Failure> {
         ("term" | "vote", None) if at.is_none() && places.is_empty() => {}
         ("leader", None) => return leader::run(context, &evidence()?, at_us),
         ("term", _) if at.is_some() => {
-            return wrong("--at cannot be used with `term`".to_owned(), "raftctl explain term 7");
+            return wrong("--at cannot be used with `term`".to_owned(), "term 7");
         }
         ("term", of) => {
             let Some(term) = of.and_then(|of| of.parse().ok()) else {
-                return wrong("`explain term` needs the number of a term".to_owned(), "raftctl explain term 7");
+                return wrong("`explain term` needs the number of a term".to_owned(), "term 7");
             };
             return votes::term(context, &evidence()?, term);
         }
         ("vote", Some(node)) => return votes::vote(context, &evidence()?, &node, at_us),
-        ("vote", None) => return wrong("`explain vote` needs a node".to_owned(), "raftctl explain vote n1"),
-        (word, Some(of)) => return wrong(format!("`{of}` cannot be used with `{word}`"), "raftctl explain --help"),
+        ("vote", None) => return wrong("`explain vote` needs a node".to_owned(), "vote n1"),
+        (word, Some(of)) => return wrong(format!("`{of}` cannot be used with `{word}`"), "--help"),
         (word, None) if at.is_some() || !places.is_empty() => {
             let flag = if at.is_some() { "--at" } else { "--in" };
-            return wrong(format!("{flag} cannot be used with `{word}`"), "raftctl explain leader");
+            return wrong(format!("{flag} cannot be used with `{word}`"), "leader");
         }
         _ => {}
     }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use raftctl_diagnostic::advice::{Advice, AdvisedCommand};
+use raftctl_diagnostic::advice::{Advice, AdvisedCommand, Part};
 use raftctl_diagnostic::{Code, Failure};
 use raftctl_kv::codec::text::json::in_one_line;
 use serde::Serialize;
@@ -59,26 +59,24 @@ pub fn of_parser(error: &clap::Error) -> Failure {
     let mut paragraphs = text.split("\n\n");
     let first = paragraphs.next().unwrap_or_default().trim_start_matches("error: ");
     let mut what = first.lines().map(str::trim).collect::<Vec<_>>().join(" ");
-    let mut tries: Vec<String> = Vec::new();
+    let mut tries: Vec<Part> = Vec::new();
     for paragraph in paragraphs {
         for line in paragraph.lines().map(str::trim).filter(|line| !line.is_empty()) {
             if let Some(tip) = line.strip_prefix("tip: ") {
-                tries.push(tip.to_owned());
+                tries.push(Part::Text(tip.to_owned()));
             } else if let Some(usage) = line.strip_prefix("Usage: ") {
-                tries.push(usage.to_owned());
+                tries.push(Part::Written(usage.to_owned()));
             } else if line.starts_with("raftctl ") {
                 // A further form of the command.
-                tries.push(line.to_owned());
+                tries.push(Part::Written(line.to_owned()));
             } else if line.starts_with('[') {
                 what = format!("{what} {line}");
             }
         }
     }
     let failure = Failure::new(Code::Usage, what.trim());
-    match tries.is_empty() {
-        true => failure,
-        false => failure.fix(tries.join("\n")),
-    }
+    let lines = tries.into_iter().map(|part| Advice(vec![part]));
+    Failure { fix: lines.reduce(|above, line| (above, "\n", line).into()), ..failure }
 }
 
 #[cfg(test)]

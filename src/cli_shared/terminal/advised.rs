@@ -91,11 +91,11 @@ fn is_assignment(word: &str) -> bool {
     word.starts_with("RAFTCTL_") && word.contains('=')
 }
 
-/// Whether a word is like `FILE`, `FILE...`, `<FILE|DIR>`, `witness=ADDRESS`, `HOST:PORT` or `DIR-OF-n1`.
+/// Whether a word is like `FILE`, `FILE...`, `<FILE|DIR>`, `[FILE]`, `witness=ADDRESS`, `HOST:PORT` or `DIR-OF-n1`.
 fn has_placeholder(word: &str) -> bool {
     let is_placeholder = |part: &str| {
         let name = part.split('-').next().unwrap_or(part).trim_end_matches('.');
         name == "…" || name.len() > 1 && name.chars().all(|sign| sign.is_ascii_uppercase() || sign == '_')
     };
-    !is_assignment(word) && word.split(['=', ':', '<', '>', '|']).any(is_placeholder)
+    !is_assignment(word) && word.split(['=', ':', '<', '>', '[', ']', '|']).any(is_placeholder)
 }
