@@ -21,7 +21,8 @@ import org.apache.zookeeper.ZooKeeper;
  * Load ADDRESS CONNECTIONS IN_FLIGHT SECONDS KEYS VALUE_BYTES [PID]...
  */
 final class Load {
-    private static final double WARM_UP_SECONDS = 1;
+    /** The servers need this long to compile their hot code. */
+    private static final double WARM_UP_SECONDS = 12;
 
     private final List<ZooKeeper> connections = new ArrayList<>();
     private final byte[] value;
@@ -111,6 +112,10 @@ final class Load {
             cpu.append(at == 0 ? "" : ",").append("{\"cpu_s\":").append(cpuSeconds(servers.get(at)) - before[at]).append('}');
         open.await();
         int count = load.measured.get();
+        if (count == 0) {
+            System.err.println("ZooKeeper acknowledged no write in the measured time; " + load.errors + " failed");
+            System.exit(1);
+        }
         int[] sorted = Arrays.copyOf(load.micros, count);
         Arrays.sort(sorted);
         System.out.printf(
