@@ -163,6 +163,7 @@ JOBS = [
     observed("status", "raftctl status", "n1|true", "etcdctl endpoint status"),
     observed("cluster status", "raftctl cluster status", "n1"),
     observed("cluster ls", "raftctl cluster ls", "demo"),
+    observed("cluster env", "raftctl cluster env", "RAFTCTL_CLUSTER"),
     observed("cluster logs", "raftctl cluster logs", "n1"),
     observed("member list", "raftctl member list", "n1|e1", "etcdctl member list"),
     observed("member allow-stop", "raftctl member allow-stop n3 --dry-run", "n3"),
