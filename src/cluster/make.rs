@@ -376,7 +376,7 @@ fn choose_addresses(new_cluster: &NewCluster<'_>) -> Result<Vec<SocketAddr>, Mak
 }
 
 /// The address on which a node should listen; port 0 means any free port.
-fn wanted_address(node: &NodeSpec) -> SocketAddr {
+pub fn wanted_address(node: &NodeSpec) -> SocketAddr {
     let NodeConfig { listen, advertise, .. } = &node.own;
     with_advertised_port(listen.unwrap_or(([127, 0, 0, 1], 0).into()), advertise.as_deref())
 }

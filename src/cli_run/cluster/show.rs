@@ -13,6 +13,7 @@ use raftctl_cli_shared::text::setting::settings_of;
 use raftctl_cluster::applied;
 use raftctl_cluster::differences::Difference;
 use raftctl_cluster::drive::{Backend as _, Event, Round};
+use raftctl_cluster::make::wanted_address;
 use raftctl_cluster::plan::action::{Action, Start};
 use raftctl_cluster::plan::finding::Question;
 use raftctl_cluster::plan::{Observed, Plan as ClusterPlan, has_created};
@@ -188,7 +189,9 @@ fn creation(cluster: &LocalCluster, spec: &Spec) -> impl Iterator<Item = String>
     let directory = format!("create {}", cluster.directory.display());
     let authority = format!("create a certificate authority for {}", cluster.name);
     let node = |node: &NodeSpec| {
-        let listen = node.own.listen.map_or_else(|| "a free port".to_owned(), |address| address.to_string());
+        let address = wanted_address(node);
+        let is_unset = node.own.listen.is_none() && address.port() == 0;
+        let listen = if is_unset { "a free port".to_owned() } else { address.to_string() };
         format!("create {} ({}) on {listen}", node.name, node.role.word())
     };
     [directory, authority].into_iter().chain(spec.nodes.iter().map(node))

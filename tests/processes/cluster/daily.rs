@@ -40,6 +40,13 @@ fn an_edited_number_of_nodes_gives_that_many_voters() {
 }
 
 #[test]
+fn a_preview_names_the_port_that_a_node_takes_from_its_advertised_address() {
+    let file = "{cluster: shop, nodes: [{name: n1, advertise: localhost:7202}]}";
+    let planned = works(&Home::new(), &format!("echo '{file}' >c.yaml; raftctl cluster up c.yaml --dry-run")).stdout;
+    assert!(planned.contains("create n1 (voter) on 127.0.0.1:7202"), "{planned}");
+}
+
+#[test]
 fn the_first_cluster_comes_from_the_file_in_the_folder_unless_that_may_describe_production() {
     let home = Home::new();
     let planned = |file: &str, options: &str| {
