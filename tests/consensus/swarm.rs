@@ -64,6 +64,12 @@ fn broken(reports: &[Report], replay: &str) -> Vec<String> {
 }
 
 #[test]
+fn a_leader_without_memory_may_accept_a_write_that_frees_more_of_its_history() {
+    let reports = run_all(145_716_492, 1, &RunOptions::default());
+    assert_eq!(broken(&reports, "cargo run -- sim run"), Vec::<String>::new());
+}
+
+#[test]
 fn no_seed_breaks_an_invariant_and_every_kind_of_thing_happens() {
     let (count, options, replay) = match number_in(SEEDS_VARIABLE) {
         Some(count) => (count, RunOptions::default(), "cargo run -- sim run"),

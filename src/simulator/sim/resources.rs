@@ -39,8 +39,10 @@ struct Refusing {
     term: Term,
     /// Last index of its log when it learned that memory is short.
     upto: Index,
-    /// Smallest size of the state since all entries up to there were applied.
+    /// Size of the state at the last check, once all entries up to there were applied.
     held: Option<u64>,
+    /// Bytes of the history that the next change frees, at the last check.
+    excess_bytes: u64,
 }
 
 impl MemorySeen {
@@ -133,7 +135,7 @@ impl SimulatedCluster {
         self.start_after_a_while(at);
     }
 
-    /// Once a leader has applied what its log held when memory ran short, its state only shrinks.
+    /// Once a leader has applied what its log held when memory ran short, its state grows only by what its history frees.
     fn check_refusal(&mut self, at: usize, held: u64) -> Checked {
         let machine = &mut self.machines[at];
         let Some(process) = &mut machine.process else { return Ok(()) };
@@ -146,15 +148,16 @@ impl SimulatedCluster {
         }
         let (term, upto) = (core.term(), core.last().index);
         let known = seen.refusing.take().filter(|refusing| refusing.term == term);
-        let mut refusing = known.unwrap_or(Refusing { term, upto, held: None });
+        let mut refusing = known.unwrap_or(Refusing { term, upto, held: None, excess_bytes: 0 });
         if process.replica.machine().applied() >= refusing.upto.0 {
-            let least = refusing.held.unwrap_or(held).min(held);
-            if held > least {
-                let what = format!("{} lets the state grow from {least} to {held} bytes without memory", machine.id);
+            let before = refusing.held.unwrap_or(held);
+            if held > before + refusing.excess_bytes {
+                let what = format!("{} lets the state grow from {before} to {held} bytes without memory", machine.id);
                 return Err(Violation { rule: "memory", what });
             }
-            refusing.held = Some(least);
+            refusing.held = Some(held);
         }
+        refusing.excess_bytes = history.excess_bytes();
         seen.refusing = Some(refusing);
         Ok(())
     }
