@@ -25,6 +25,9 @@ const TIMES_MAX: u32 = 50;
 /// Maximum number of nodes of a lesson's cluster.
 const NODES_MAX: usize = 9;
 
+/// The settings that a lesson may change. It may come from a stranger, and other settings name programs, files or ports.
+const SECTIONS: [&str; 3] = ["raft", "limits", "storage"];
+
 /// Time limit for an expectation without `within`.
 const EXPECT_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -302,14 +305,10 @@ impl Cluster {
             let what = format!("`{leader}` is none of the {nodes} nodes");
             return Err(LessonFault::new("cluster.leader", what, "their names are n1, n2 and so on"));
         }
-        if set.contains_key("program") {
-            let what = "a lesson cannot run other programs";
-            return Err(LessonFault::new("cluster.set.program", what, "use one of raftctl: `program: tickets`"));
-        }
-        // A setting becomes the text `KEY=VALUE`, so `program=CMD` as a key would set the program, too.
-        if let Some(key) = set.keys().find(|key| key.contains('=')) {
-            let what = format!("`{key}` is not a key of a cluster file");
-            return Err(LessonFault::new("cluster.set", what, "write a colon after the key: `raft.pre_vote: false`"));
+        let is_allowed = |key: &str| key.split('.').next().is_some_and(|section| SECTIONS.contains(&section));
+        if let Some(key) = set.keys().find(|key| !is_allowed(key)) {
+            let fix = format!("use only settings below {}; `program: tickets` runs an example", SECTIONS.join(", "));
+            return Err(LessonFault::new("cluster.set", format!("a lesson cannot set `{key}`"), &fix));
         }
         Ok(())
     }
@@ -525,10 +524,12 @@ break: {rule: R16-log, story: who_lacks_a_committed_entry_cannot_win, falls: I4}
 
     /// Lessons may come from other people.
     #[test]
-    fn no_setting_of_a_lesson_runs_a_program() {
-        for (set, at) in [("program: sh", "cluster.set.program"), ("\"program=sh -c ls #\": x", "cluster.set")] {
+    fn no_setting_of_a_lesson_reaches_beyond_its_cluster() {
+        let programs = ["program: sh", "\"program=sh -c ls #\": x", "nodes.n1.program: sh"];
+        let places = ["witness: /srv/witness", "backup.to: /srv/backup", "client_ca: ca.pem", "etcd: \"0.0.0.0:2379\""];
+        for set in programs.into_iter().chain(places) {
             let text = TEXT.replace("leader: n1", &format!("set: {{{set}}}"));
-            assert_eq!(fault(&text).0, at, "{set}");
+            assert_eq!(fault(&text).0, "cluster.set", "{set}");
         }
     }
 
