@@ -193,8 +193,8 @@ fn index(lessons: &[Shipped]) -> String {
 raftctl learn
 ```
 
-Fourteen lessons, {minutes} minutes in total. Each lesson asks for your prediction and runs the scenario on real nodes. It then
-disables a rule, to show what that rule prevents. You need no knowledge of Raft. `raftctl learn --view` uses the browser.
+Fourteen lessons, {minutes} minutes in total. Each lesson asks for your prediction and runs the scenario on real or simulated nodes.
+It then disables a rule, to show what that rule prevents. You need no knowledge of Raft. `raftctl learn --view` uses the browser.
 
 | | lesson, with a picture and exercises | minutes |
 | --: | --- | --: |

@@ -240,7 +240,7 @@ pub fn work_failure(context: &Context, work: &str, error: WorkError) -> Failure 
                     snapshot_problem(&report)
                         .map_or_else(|| first(&report, "it is still catching up"), |problem| problem.message.clone()),
                 )
-                .fix("it becomes a voter automatically; then run the same command again")
+                .fix("wait until it has become a voter, which happens automatically")
         }
         WorkError::Settings { node, source } => {
             Failure::new(Code::Unwritable, format!("cannot save the settings of {node}")).because(source.as_ref())
