@@ -167,6 +167,39 @@ mod tests {
         command().debug_assert();
     }
 
+    /// The arguments that this one requires. clap has no getter for them.
+    fn required_by<'c>(command: &'c clap::Command, argument: &clap::Arg) -> Vec<&'c clap::Arg> {
+        let definition = format!("{argument:?}");
+        command
+            .get_arguments()
+            .filter(|other| definition.contains(&format!("(IsPresent, \"{}\")", other.get_id())))
+            .collect()
+    }
+
+    /// clap does not ask for a required argument that conflicts with a given one. The command would then ignore the
+    /// option that has required it, as `node --secret` would ignore `--external-ca`.
+    #[test]
+    fn an_option_shares_the_conflicts_of_what_it_requires() {
+        let mut top = command();
+        top.build();
+        let (mut commands, mut requirements, mut ignored) = (vec![&top], 0, Vec::new());
+        while let Some(command) = commands.pop() {
+            commands.extend(command.get_subcommands());
+            let names = |one, other| command.get_arg_conflicts_with(one).contains(&other);
+            let conflict = |one, other| names(one, other) || names(other, one);
+            for option in command.get_arguments() {
+                let required = required_by(command, option);
+                requirements += required.len();
+                let waives = |other: &_| required.iter().any(|one| conflict(one, *other)) && !conflict(option, *other);
+                for other in command.get_arguments().filter(waives) {
+                    ignored.push(format!("{}: {} beside {}", command.get_name(), option.get_id(), other.get_id()));
+                }
+            }
+        }
+        assert!(requirements > 50, "clap shows its requirements in another form");
+        assert!(ignored.is_empty(), "add these conflicts: {ignored:#?}");
+    }
+
     #[test]
     fn global_options_are_one_line_in_the_help_of_commands_and_work_there() {
         shown().debug_assert();

@@ -26,7 +26,7 @@ Examples:
   raftctl man --out ~/.local/share/man/man1")]
 pub struct Args {
     /// Command whose man page to print [default: raftctl itself]
-    #[arg(value_name = "COMMAND", conflicts_with = "out")]
+    #[arg(value_name = "COMMAND", conflicts_with_all = ["out", "force"])]
     pub words: Vec<String>,
 
     /// Write the man pages of all commands to this directory

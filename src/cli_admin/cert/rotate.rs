@@ -19,6 +19,9 @@ use serde::Serialize;
 use super::access::CommandAccess;
 use super::{clients, theft};
 
+/// The options that rotate the CA.
+const OF_CA: [&str; 4] = ["ca", "finish", "after_theft", "new_secret"];
+
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::asks_cluster())]
 #[command(after_help = "\
@@ -37,12 +40,12 @@ that it would lock out. For clusters created with `cluster up --external-ca`, sp
 If a machine or a disk was stolen, follow docs/emergencies/stolen-machine.md, because the order of the steps matters.")]
 pub struct Args {
     /// Nodes whose certificates to renew [default: all, and this client]
-    #[arg(value_name = "NODE", value_parser = node_name, conflicts_with = "ca",
+    #[arg(value_name = "NODE", value_parser = node_name, conflicts_with_all = OF_CA,
         add = facts::Offer::Nodes)]
     pub nodes: Vec<String>,
 
     /// Renew only this client's certificate, which must be renewable or an admin's; for programs that read its files
-    #[arg(long, conflicts_with_all = ["nodes", "ca"])]
+    #[arg(long, conflicts_with = "nodes", conflicts_with_all = OF_CA)]
     pub client: bool,
 
     /// Replace the certificate authority (asks for confirmation); with =DIR, use the external CA in DIR
@@ -58,7 +61,8 @@ pub struct Args {
     pub after_theft: bool,
 
     /// With --after-theft: first wait until every node has the shared secret in this file; `-` reads stdin
-    #[arg(long, value_name = "FILE", requires = "after_theft", value_hint = clap::ValueHint::FilePath)]
+    #[arg(long, value_name = "FILE", requires = "after_theft", conflicts_with = "finish",
+        value_hint = clap::ValueHint::FilePath)]
     pub new_secret: Option<PathBuf>,
 
     /// Skip the confirmation

@@ -55,15 +55,15 @@ pub struct Args {
     pub at: Option<Target>,
 
     /// Show what changed up to this entry or time
-    #[arg(long, value_name = "INDEX|TIME", value_parser = moment, conflicts_with = "read")]
+    #[arg(long, value_name = "INDEX|TIME", value_parser = moment, conflicts_with_all = ["read", "program"])]
     pub diff: Option<Target>,
 
     /// Show only this key, with its history
-    #[arg(long, value_name = "KEY", conflicts_with_all = ["prefix", "read"])]
+    #[arg(long, value_name = "KEY", conflicts_with_all = ["prefix", "read", "program"])]
     pub key: Option<OsString>,
 
     /// Show only keys with this prefix
-    #[arg(long, value_name = "PREFIX", conflicts_with = "read")]
+    #[arg(long, value_name = "PREFIX", conflicts_with_all = ["read", "program"])]
     pub prefix: Option<OsString>,
 
     #[command(flatten)]

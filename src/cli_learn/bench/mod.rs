@@ -107,7 +107,7 @@ pub struct Args {
     prefix: String,
 
     /// Delete the benchmark's keys below the prefix afterwards
-    #[arg(long, conflicts_with = "local", help_heading = "Requests")]
+    #[arg(long, conflicts_with_all = ["local", "set"], help_heading = "Requests")]
     clean: bool,
 
     /// Random seed; each connection draws the same requests, keys and values for the same seed

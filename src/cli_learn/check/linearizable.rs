@@ -126,7 +126,7 @@ pub struct Args {
     /// Check a recorded history instead of a cluster
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath, help_heading = "History",
         conflicts_with_all = ["local", "duration", "count", "record", "kill", "pause", "isolate", "late", "loss", "slow_disk",
-            "read_at"])]
+            "read_at", "set", "force"])]
     history: Option<PathBuf>,
 }
 

@@ -45,6 +45,9 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of entries of a log that are shown, the newest ones.
 const LOG_SHOWN_MAX: usize = 10;
 
+/// The options that make no sense for a class.
+const OF_ONE_PROGRAM: [&str; 5] = ["save", "force", "stderr", "skeleton", "hint"];
+
 /// Test your own Raft implementation, in any language: run it under faults, and report which guarantee it violates
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Learn"), add = facts::chooses_no_cluster())]
@@ -97,11 +100,12 @@ pub struct Args {
     pub time_limit: Option<Duration>,
 
     /// Run CMD in each directory below this one, and print how far each program gets
-    #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath, conflicts_with_all = ["save", "stderr", "skeleton", "hint"])]
+    #[arg(long, value_name = "DIR", value_hint = clap::ValueHint::DirPath, conflicts_with_all = OF_ONE_PROGRAM)]
     pub class: Option<PathBuf>,
 
     /// With --class: programs to judge at the same time [default: the number of cores]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256), requires = "class")]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256), requires = "class",
+        conflicts_with_all = OF_ONE_PROGRAM)]
     pub jobs: Option<u16>,
 
     /// Give hints for a failure, up to this stage: 1 the rule, 2 the usual causes, 3 the place in your trace

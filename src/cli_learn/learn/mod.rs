@@ -63,7 +63,7 @@ pub struct Args {
     pub view: bool,
 
     /// With --view: print the address without opening a browser
-    #[arg(long, requires = "view")]
+    #[arg(long, requires = "view", conflicts_with_all = ["check", "reset"])]
     pub no_open: bool,
 
     /// Forget which lessons are done

@@ -58,7 +58,7 @@ pub struct Args {
     pub slow_disk: Option<Duration>,
 
     /// Make the nodes start an election now, as if their election timeout had expired
-    #[arg(long, conflicts_with_all = ["late", "loss", "slow_disk"])]
+    #[arg(long, conflicts_with_all = ["late", "jitter", "loss", "slow_disk"])]
     pub campaign: bool,
 
     /// Affect only the link to this node [default: the links to all other nodes]
@@ -83,7 +83,7 @@ pub struct Args {
 }
 
 /// The arguments for the faults of nodes.
-const OF_NODES: [&str; 7] = ["nodes", "late", "loss", "slow_disk", "campaign", "from", "one_way"];
+const OF_NODES: [&str; 8] = ["nodes", "late", "jitter", "loss", "slow_disk", "campaign", "from", "one_way"];
 
 /// Duration of the faults of nodes without `--for`.
 const USUAL_TIME: Duration = Duration::from_secs(30);

@@ -39,7 +39,8 @@ pub struct Args {
     pub file: Option<PathBuf>,
 
     /// Number of nodes, if no file is given [default: 3]
-    #[arg(long, value_name = "N", conflicts_with = "file", value_parser = clap::value_parser!(u8).range(1..=9))]
+    #[arg(long, value_name = "N", conflicts_with_all = ["file", "binary"],
+        value_parser = clap::value_parser!(u8).range(1..=9))]
     pub nodes: Option<u8>,
 
     /// Cluster name, overriding the one in the file; same as --cluster
@@ -69,7 +70,7 @@ pub struct Args {
 
     /// Start, detached, all clusters that were stopped by a crash or a reboot; clusters that a user stopped stay down
     #[arg(long, conflicts_with_all = ["file", "nodes", "name", "set", "etcd", "program", "dry_run", "adopt", "restore", "external_ca",
-        "purge", "fresh"])]
+        "purge", "fresh", "copy", "binary"])]
     pub all: bool,
 
     /// Show the plan without changing anything

@@ -30,6 +30,10 @@ mod pod;
 /// Default name of a cluster.
 const CLUSTER_DEFAULT: &str = "main";
 
+/// The options of a node that has peers, unlike the first node of a cluster.
+const WITH_PEERS: [&str; 8] =
+    ["secret", "peer", "no_create", "stateful_set", "client_secret", "ca_secret", "test", "pre_stop"];
+
 /// Run one node in the foreground
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(add = facts::Heading("Run clusters"), add = facts::chooses_no_cluster())]
@@ -79,19 +83,19 @@ pub struct Args {
     pub name: Option<String>,
 
     /// Create a new cluster with this node in an empty directory; --cluster or the file sets its name [default: main]
-    #[arg(long, requires = "name")]
+    #[arg(long, requires = "name", conflicts_with_all = WITH_PEERS)]
     pub bootstrap: bool,
 
     /// Keep the CA key off the nodes; sign certificates with `cert sign`
-    #[arg(long, requires = "bootstrap")]
+    #[arg(long, requires = "bootstrap", conflicts_with_all = WITH_PEERS)]
     pub external_ca: bool,
 
     /// Create the directory without starting the node
-    #[arg(long, requires = "bootstrap")]
+    #[arg(long, requires = "bootstrap", conflicts_with_all = WITH_PEERS)]
     pub prepare: bool,
 
     /// File with a secret that all nodes share; with it, the nodes of --peer or --config form their cluster by themselves
-    #[arg(long, value_name = "FILE", conflicts_with = "bootstrap", value_hint = clap::ValueHint::FilePath)]
+    #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     pub secret: Option<PathBuf>,
 
     /// With --secret: never create an empty cluster
@@ -121,7 +125,7 @@ pub struct Args {
     pub die_with_parent: Option<u32>,
 
     /// Read from stdin which clusters the new one replaces; for the agent on a host
-    #[arg(long, hide = true, requires = "bootstrap")]
+    #[arg(long, hide = true, requires = "bootstrap", conflicts_with_all = WITH_PEERS)]
     pub takeover_on_stdin: bool,
 
     /// Detach from the caller's session

@@ -52,7 +52,7 @@ pub struct NodeFlags {
     pub etcd_name: Vec<String>,
 
     /// Current address of a node that moved while there was no leader, or with --secret of each node; repeatable [env: RAFTCTL_NODE_PEER]
-    #[arg(long, value_name = "NODE=HOST:PORT", value_delimiter = ',', conflicts_with = "bootstrap")]
+    #[arg(long, value_name = "NODE=HOST:PORT", value_delimiter = ',')]
     pub peer: Vec<String>,
 }
 

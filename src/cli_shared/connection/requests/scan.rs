@@ -25,6 +25,8 @@ use crate::terminal::output::object;
 mod export;
 mod ttls;
 
+const NOT_WITH_SUM: [&str; 8] = ["from", "to", "keys_only", "count", "sort", "reverse", "at", "puts"];
+
 /// List keys and values
 #[derive(Clone, Debug, clap::Args)]
 #[command(add = facts::Heading("Read and write"))]
@@ -68,10 +70,11 @@ pub struct Args {
     pub count: bool,
 
     /// Print the number and size of the keys for each prefix one level down, the largest first
-    #[arg(long, conflicts_with_all = ["from", "to", "keys_only", "count", "sort", "reverse", "at", "puts"])]
+    #[arg(long, conflicts_with_all = NOT_WITH_SUM)]
     pub sum: bool,
     /// With --sum: the character that ends a level [default: /]
-    #[arg(long, value_name = "CHARACTER", requires = "sum", value_parser = crate::base::arguments::separator)]
+    #[arg(long, value_name = "CHARACTER", requires = "sum", conflicts_with_all = NOT_WITH_SUM,
+        value_parser = crate::base::arguments::separator)]
     pub separator: Option<u8>,
     /// Sort by key, revision (of the last change), created (revision), version or value [default: key]
     #[arg(long, value_name = "ORDER", value_parser = store::order)]
