@@ -24,11 +24,13 @@ fn access_and_permissions() {
 
 #[test]
 #[ignore = "thorough"]
-fn creation_of_three_voters() {
+fn creation_and_upgrade_of_three_voters() {
     let Some(machines) = Machines::new(3, WITH_LEARNER) else { return };
     creation::a_changed_host_key_or_a_firewall_stops_the_creation_before_any_change(&machines);
     machines.write("prod.yaml", THREE);
     creation::a_creation_that_is_killed_after_each_step_is_completed(&machines);
+    upgrade::an_upgrade_that_fails_on_one_node_is_rolled_back_on_all(&machines);
+    upgrade::the_end_of_an_upgrade_names_a_node_that_does_not_run(&machines);
 }
 
 #[test]
@@ -184,14 +186,6 @@ fn upgrade_of_one_voter() {
     upgrade::a_stored_binary_that_was_overwritten_is_copied_again(&machines);
     upgrade::a_node_whose_directory_is_moved_keeps_the_binaries_of_the_open_upgrade(&machines);
     purge::a_file_deletes_only_the_cluster_on_its_own_hosts_and_needs_no_context(&machines);
-}
-
-#[test]
-#[ignore = "thorough"]
-fn upgrade_of_three_voters() {
-    let Some(machines) = Machines::with_cluster(3, THREE) else { return };
-    upgrade::an_upgrade_that_fails_on_one_node_is_rolled_back_on_all(&machines);
-    upgrade::the_end_of_an_upgrade_names_a_node_that_does_not_run(&machines);
 }
 
 #[test]

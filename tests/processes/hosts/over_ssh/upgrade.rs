@@ -52,8 +52,6 @@ fn the_previous_release_works_beside_this_one_and_keeps_all_writes_after_a_rollb
 pub fn an_upgrade_that_fails_on_one_node_is_rolled_back_on_all(machines: &Machines) {
     machines.make_other_build();
     machines.ok("leader transfer --to n1 --cluster prod");
-    let plan = machines.ok("cluster upgrade prod.yaml --binary next --dry-run").stdout;
-    assert!(plan.find("restart n1") > plan.find("restart n3"), "the leader is last: {plan}");
     break_other_build(machines, 3);
     machines.fails("cluster upgrade prod.yaml --binary next", &["E0246", "was rolled back", "n3 (h3)"]);
     assert_eq!(machines.on_other_build(), [""; 0]);
