@@ -94,7 +94,8 @@ fn general_failure(error: &clap::Error, line: &TypedLine) -> Failure {
         [ContextKind::SuggestedArg, ContextKind::SuggestedSubcommand].iter().any(|kind| error.get(*kind).is_some());
     match unknown_argument(error) {
         Some(option) if option.starts_with('-') && !has_similar => unknown_option(failure, &words, line),
-        _ if failure.fix.is_none() => failure.fix(help_line(&words)),
+        // For a conflict, the parser's usage line drops either option, which can be the one that mattered.
+        _ if failure.fix.is_none() || error.kind() == ErrorKind::ArgumentConflict => failure.fix(help_line(&words)),
         _ if [ErrorKind::MissingRequiredArgument, ErrorKind::UnknownArgument].contains(&error.kind())
             && !has_similar =>
         {
@@ -316,6 +317,12 @@ mod tests {
         let typed: Vec<OsString> = line.split(' ').map(OsString::from).collect();
         let error = help::command().try_get_matches_from(&typed).unwrap_err();
         usage_failure(&error, &typed)
+    }
+
+    #[test]
+    fn conflicting_options_lead_to_the_help() {
+        let fix = failure("raftctl cert rotate n1 --after-theft").fix.unwrap();
+        assert_eq!(fix.to_string(), "raftctl cert rotate --help");
     }
 
     #[test]
